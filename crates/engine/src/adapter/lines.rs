@@ -7,14 +7,14 @@ pub(super) struct Lines<R> {
     pipe: R,
     buffer: BytesMut,
     /// How many bytes at the start of the buffer were already searched for a newline.
-    searched: usize,
+    searched_bytes: usize,
     pub(super) bytes_read: usize,
     pub(super) is_closed: bool,
 }
 
 impl<R: AsyncRead + Unpin> Lines<R> {
     pub(super) fn new(pipe: R) -> Lines<R> {
-        Lines { pipe, buffer: BytesMut::new(), searched: 0, bytes_read: 0, is_closed: false }
+        Lines { pipe, buffer: BytesMut::new(), searched_bytes: 0, bytes_read: 0, is_closed: false }
     }
 
     pub(super) async fn read(&mut self) {
@@ -25,18 +25,14 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     }
 
     pub(super) fn next_line(&mut self) -> Option<String> {
-        let from = std::mem::replace(&mut self.searched, self.buffer.len());
-        let end = from + self.buffer[from..].iter().position(|byte| *byte == b'\n')?;
-        self.searched = 0;
-        Some(
-            String::from_utf8_lossy(&self.buffer.split_to(end + 1))
-                .trim_start_matches('\u{feff}')
-                .trim_end()
-                .to_owned(),
-        )
+        let search_start = std::mem::replace(&mut self.searched_bytes, self.buffer.len());
+        let newline_index = search_start + self.buffer[search_start..].iter().position(|byte| *byte == b'\n')?;
+        self.searched_bytes = 0;
+        let line = self.buffer.split_to(newline_index + 1);
+        Some(String::from_utf8_lossy(&line).trim_start_matches('\u{feff}').trim_end().to_owned())
     }
 
-    pub(super) fn unfinished(&self) -> &[u8] {
+    pub(super) fn unfinished_line(&self) -> &[u8] {
         &self.buffer
     }
 }

@@ -23,17 +23,17 @@ use crate::text::shortened;
 use crate::warden::processes;
 
 /// The maximum number of bytes that an adapter may write between two requests.
-const MAX_OUTPUT: usize = 1 << 20;
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
 /// The maximum number of non-protocol output lines that are logged per request.
 const MAX_LOGGED_LINES: usize = 30;
 /// The maximum size of an answer, in bytes. It is limited because answers are written to the event log.
-const MAX_ANSWER: usize = 16 << 10;
+const MAX_ANSWER_BYTES: usize = 16 << 10;
 /// How many [`POLL_INTERVAL`]s to wait for the rest of an unfinished output line before reporting an error. Counting
 /// polls instead of elapsed time avoids a false error after the replica was paused.
-const HALF_LINE_POLLS: u32 = 20;
+const MAX_UNFINISHED_LINE_POLLS: u32 = 20;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long an adapter may take to exit.
-const EXIT_LIMIT: Duration = Duration::from_secs(3);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How an adapter broke the protocol. Each message is printed after the words "The adapter".
 #[derive(Debug, thiserror::Error)]
@@ -87,7 +87,7 @@ pub struct Adapter {
     stdout: Lines<ChildStdout>,
     stderr: Lines<ChildStderr>,
     /// The request that has no answer yet.
-    open_request: Option<&'static str>,
+    pending_request: Option<&'static str>,
     /// The number of non-protocol output lines since the latest request.
     output_lines: usize,
 }
@@ -97,14 +97,14 @@ impl Adapter {
         if let Some(mistake) = shebang::mistake(program) {
             return Err(AdapterFailure::Shebang { script: program.command.clone(), mistake });
         }
-        let failed = |error| AdapterFailure::Start(program.command.clone(), error);
+        let start_error = |error| AdapterFailure::Start(program.command.clone(), error);
         // Become the parent of any orphaned descendants of the adapter, so that pausing or killing this process tree
         // reaches them too.
-        processes::become_subreaper().map_err(failed)?;
+        processes::become_subreaper().map_err(start_error)?;
         let mut command = Command::new(&program.command);
         command.args(&program.args).current_dir(&program.folder).env_clear().envs(program.env.iter().cloned());
         let mut child =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(failed)?;
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(start_error)?;
         let (Some(stdin), Some(stdout), Some(stderr)) = (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
             return Err(AdapterFailure::Closed);
@@ -114,13 +114,13 @@ impl Adapter {
             stdin,
             stdout: Lines::new(stdout),
             stderr: Lines::new(stderr),
-            open_request: None,
+            pending_request: None,
             output_lines: 0,
         })
     }
 
     pub async fn send(&mut self, op: &'static str, line: &str) {
-        (self.open_request, self.output_lines) = (Some(op), 0);
+        (self.pending_request, self.output_lines) = (Some(op), 0);
         (self.stdout.bytes_read, self.stderr.bytes_read) = (0, 0);
         // Ignore write errors. If the adapter has exited, `receive` reports its exit status.
         _ = self.stdin.write_all(format!("{line}\n").as_bytes()).await;
@@ -135,7 +135,7 @@ impl Adapter {
     pub async fn receive(&mut self) -> Result<AdapterMessage, AdapterFailure> {
         let mut polls = 0;
         loop {
-            if self.stdout.bytes_read + self.stderr.bytes_read > MAX_OUTPUT {
+            if self.stdout.bytes_read + self.stderr.bytes_read > MAX_OUTPUT_BYTES {
                 return Err(AdapterFailure::Flood);
             }
             let output = match self.stdout.next_line() {
@@ -143,7 +143,7 @@ impl Adapter {
                     Ok(object) if object.get("lost") == Some(&Value::Bool(true)) => {
                         return Ok(AdapterMessage::Lost(Loss::parse(&line).and_then(|loss| loss.lock)));
                     }
-                    Ok(_) => return self.answer(line),
+                    Ok(_) => return self.parse_answer(line),
                     Err(_) => Some(line),
                 },
                 None => self.stderr.next_line(),
@@ -155,7 +155,7 @@ impl Adapter {
                 }
                 continue;
             }
-            let has_half_line = self.stdout.unfinished().starts_with(b"{");
+            let has_half_line = self.stdout.unfinished_line().starts_with(b"{");
             let is_stuck = has_half_line || self.stdout.is_closed;
             tokio::select! {
                 biased;
@@ -164,17 +164,17 @@ impl Adapter {
                 status = self.child.wait() => return Err(status.map_or(AdapterFailure::Closed, AdapterFailure::Exited)),
                 () = sleep(POLL_INTERVAL), if is_stuck => polls += 1,
             }
-            if polls == HALF_LINE_POLLS {
-                let text = shortened(&String::from_utf8_lossy(self.stdout.unfinished()), 300);
+            if polls == MAX_UNFINISHED_LINE_POLLS {
+                let text = shortened(&String::from_utf8_lossy(self.stdout.unfinished_line()), 300);
                 return Err(if has_half_line { AdapterFailure::HalfLine(text) } else { AdapterFailure::Closed });
             }
         }
     }
 
-    fn answer(&mut self, line: String) -> Result<AdapterMessage, AdapterFailure> {
-        let op = self.open_request.take().ok_or_else(|| AdapterFailure::OutOfTurn(shortened(&line, 300)))?;
+    fn parse_answer(&mut self, line: String) -> Result<AdapterMessage, AdapterFailure> {
+        let op = self.pending_request.take().ok_or_else(|| AdapterFailure::OutOfTurn(shortened(&line, 300)))?;
         match AdapterReply::parse(op, &line) {
-            _ if line.len() > MAX_ANSWER => Err(AdapterFailure::Flood),
+            _ if line.len() > MAX_ANSWER_BYTES => Err(AdapterFailure::Flood),
             Ok(answer) => Ok(AdapterMessage::Answer { line, answer }),
             Err(expected) => Err(AdapterFailure::WrongAnswer { op, line: shortened(&line, 300), expected }),
         }
@@ -197,16 +197,16 @@ impl Adapter {
     /// Returns the last signal sent.
     pub async fn close(mut self) -> Option<Signal> {
         drop(self.stdin);
-        let mut needed = None;
+        let mut last_signal = None;
         for signal in [Signal::SIGTERM, Signal::SIGKILL] {
-            if timeout(EXIT_LIMIT, self.child.wait()).await.is_ok() {
-                return needed;
+            if timeout(EXIT_TIMEOUT, self.child.wait()).await.is_ok() {
+                return last_signal;
             }
-            needed = Some(signal);
+            last_signal = Some(signal);
             _ = kill(Pid::from_raw(self.child.id()?.cast_signed()), signal);
         }
         _ = self.child.wait().await;
-        needed
+        last_signal
     }
 }
 

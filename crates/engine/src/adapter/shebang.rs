@@ -18,13 +18,13 @@ pub fn mistake(program: &AdapterProgram) -> Option<String> {
     if !program.command.contains('/') || !path.is_file() {
         return None;
     }
-    let mut start = Vec::new();
-    File::open(path).ok()?.take(MAX_BYTES).read_to_end(&mut start).ok()?;
-    if BYTE_ORDER_MARKS.iter().any(|mark| start.starts_with(mark)) {
+    let mut first_bytes = Vec::new();
+    File::open(path).ok()?.take(MAX_BYTES).read_to_end(&mut first_bytes).ok()?;
+    if BYTE_ORDER_MARKS.iter().any(|mark| first_bytes.starts_with(mark)) {
         return Some("starts with a byte order mark. Save it as UTF-8 without one".to_owned());
     }
-    let start = String::from_utf8_lossy(&start);
-    let line = start.split('\n').next()?.strip_prefix("#!")?;
+    let first_bytes = String::from_utf8_lossy(&first_bytes);
+    let line = first_bytes.split('\n').next()?.strip_prefix("#!")?;
     if line.ends_with('\r') {
         return Some("has Windows line ends (CRLF). Save it with Unix line ends (LF)".to_owned());
     }

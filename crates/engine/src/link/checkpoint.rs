@@ -37,8 +37,8 @@ pub struct WaitingRequest {
     /// Also true for a request that the link cannot read, or that is pipelined with a write.
     pub may_write: bool,
     pub since: Instant,
-    target: Option<FallibleSpan>,
-    failure: oneshot::Sender<InjectedFailure>,
+    fallible_span: Option<FallibleSpan>,
+    failure_sender: oneshot::Sender<InjectedFailure>,
     reply: PendingReply,
 }
 
@@ -49,18 +49,18 @@ impl WaitingRequest {
 
     /// Resets the request's connection instead of forwarding the request.
     pub fn fail(self) {
-        _ = self.failure.send(InjectedFailure::Reset);
+        _ = self.failure_sender.send(InjectedFailure::Reset);
     }
 
     /// Whether a real store might answer this request with `error`, and the link can still keep it from running.
-    pub fn can_get(&self, error: StoreError) -> bool {
-        self.target.as_ref().is_some_and(|target| target.command.can_get(error))
+    pub fn can_fail_with(&self, error: StoreError) -> bool {
+        self.fallible_span.as_ref().is_some_and(|target| target.command.can_fail_with(error))
     }
 
     /// Makes the store answer with `error` instead of running the request. A request that cannot get it passes.
     pub fn answer_with(self, error: StoreError) {
-        if let Some(target) = self.target.filter(|target| target.command.can_get(error)) {
-            _ = self.failure.send(InjectedFailure::Error(target, error));
+        if let Some(target) = self.fallible_span.filter(|target| target.command.can_fail_with(error)) {
+            _ = self.failure_sender.send(InjectedFailure::Error(target, error));
         }
     }
 }
@@ -105,26 +105,32 @@ pub(super) struct StoppedRequests {
 }
 
 impl StoppedRequests {
-    pub(super) fn stop(&mut self, sender: &CheckpointSender, link: &LinkId, request: &Decoded, may_write: bool) {
-        let (failure, failed) = oneshot::channel();
-        let (reply, unanswered) = oneshot::channel();
+    pub(super) fn send_to_checkpoint(
+        &mut self,
+        sender: &CheckpointSender,
+        link: &LinkId,
+        request: &Decoded,
+        may_write: bool,
+    ) {
+        let (failure_sender, failure_receiver) = oneshot::channel();
+        let (reply_sender, reply_receiver) = oneshot::channel();
         let waiting = WaitingRequest {
             replica: link.replica.clone(),
             endpoint: link.endpoint,
             text: request.text.clone(),
             may_write,
             since: Instant::now(),
-            target: request.target.clone(),
-            failure,
-            reply: PendingReply(reply),
+            fallible_span: request.fallible_span.clone(),
+            failure_sender,
+            reply: PendingReply(reply_sender),
         };
         if sender.0.send(waiting).is_ok() {
-            self.failures.push(failed);
-            self.unanswered.push((request.nth, unanswered));
+            self.failures.push(failure_receiver);
+            self.unanswered.push((request.nth, reply_receiver));
         }
     }
 
-    pub(super) fn answer(&mut self, reply: &Decoded) {
+    pub(super) fn record_reply(&mut self, reply: &Decoded) {
         self.unanswered.retain(|(nth, _)| *nth != reply.nth);
     }
 }

@@ -36,7 +36,7 @@ pub enum CostError {
 
 /// Times the prepared statement `select 1` over a direct connection and through a link, `rounds` times each.
 pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<RoundTripTimes, CostError> {
-    let (sender, passed) = mpsc::unbounded_channel();
+    let (sender, forwarded_messages) = mpsc::unbounded_channel();
     // Every endpoint needs an address, but only the Postgres link is used. So point them all at Postgres.
     let links = Links::start(|_| postgres.clone(), sender)?;
     let port = links.add("bench")?[&Endpoint::Postgres];
@@ -45,19 +45,19 @@ pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -
         .database(&login.database)
         .password(login.password.as_deref().unwrap_or_default())
         .ssl_mode(PgSslMode::Disable);
-    let mut bare = reach(options.clone(), &postgres)?.connect().await?;
+    let mut bare = with_direct_address(options.clone(), &postgres)?.connect().await?;
     let mut linked = options.host("127.0.0.1").port(port).connect().await?;
-    let (mut of_bare, mut of_linked) = (Vec::with_capacity(rounds), Vec::with_capacity(rounds));
+    let (mut direct_times, mut linked_times) = (Vec::with_capacity(rounds), Vec::with_capacity(rounds));
     for _ in 0..rounds {
-        of_bare.push(round_trip(&mut bare).await?);
-        of_linked.push(round_trip(&mut linked).await?);
+        direct_times.push(round_trip(&mut bare).await?);
+        linked_times.push(round_trip(&mut linked).await?);
     }
-    drop(passed);
-    Ok(RoundTripTimes { bare: median(of_bare), linked: median(of_linked) })
+    drop(forwarded_messages);
+    Ok(RoundTripTimes { bare: median(direct_times), linked: median(linked_times) })
 }
 
 /// Points `options` directly at Postgres, bypassing the link.
-fn reach(options: PgConnectOptions, postgres: &Upstream) -> sqlx::Result<PgConnectOptions> {
+fn with_direct_address(options: PgConnectOptions, postgres: &Upstream) -> sqlx::Result<PgConnectOptions> {
     match postgres {
         Upstream::Tcp { host, port } => Ok(options.host(host).port(*port)),
         Upstream::Unix(socket) => {
@@ -74,12 +74,12 @@ fn reach(options: PgConnectOptions, postgres: &Upstream) -> sqlx::Result<PgConne
 }
 
 async fn round_trip(connection: &mut PgConnection) -> sqlx::Result<Duration> {
-    let begun = Instant::now();
+    let started = Instant::now();
     sqlx::query("select 1").execute(connection).await?;
-    Ok(begun.elapsed())
+    Ok(started.elapsed())
 }
 
-fn median(mut each: Vec<Duration>) -> Duration {
-    each.sort();
-    each.get(each.len() / 2).copied().unwrap_or_default()
+fn median(mut durations: Vec<Duration>) -> Duration {
+    durations.sort();
+    durations.get(durations.len() / 2).copied().unwrap_or_default()
 }

@@ -25,26 +25,26 @@ impl Delay {
 /// Generates the random delays for one direction of one connection.
 #[derive(Clone, Debug)]
 pub(super) struct Jitter {
-    stream: u64,
-    drawn: u64,
+    stream_id: u64,
+    draw_count: u64,
 }
 
 impl Jitter {
     pub(super) fn new(connection: u64, direction: Direction) -> Jitter {
-        Jitter { stream: connection << 1 | u64::from(direction == Direction::Reply), drawn: 0 }
+        Jitter { stream_id: connection << 1 | u64::from(direction == Direction::Reply), draw_count: 0 }
     }
 
     /// Delay of the next chunk, in microseconds.
     pub(super) fn draw_us(&mut self, delay: &Delay) -> u64 {
-        let random = mix(mix(delay.seed ^ mix(self.stream)).wrapping_add(self.drawn));
-        self.drawn += 1;
-        let span = delay.jitter_ms.saturating_mul(1000);
-        delay.ms.saturating_mul(1000).saturating_add(random % span.saturating_add(1))
+        let random = splitmix64(splitmix64(delay.seed ^ splitmix64(self.stream_id)).wrapping_add(self.draw_count));
+        self.draw_count += 1;
+        let max_jitter_us = delay.jitter_ms.saturating_mul(1000);
+        delay.ms.saturating_mul(1000).saturating_add(random % max_jitter_us.saturating_add(1))
     }
 }
 
 /// One step of SplitMix64: every bit of the input affects every bit of the output.
-fn mix(input: u64) -> u64 {
+fn splitmix64(input: u64) -> u64 {
     let mut z = input.wrapping_add(0x9e37_79b9_7f4a_7c15);
     z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -73,9 +73,9 @@ mod tests {
 
     #[test]
     fn jitter_stays_within_its_span_and_uses_it() {
-        let drawn = series(7, 3, Direction::Reply);
-        assert!(drawn.iter().all(|us| (10_000..=15_000).contains(us)));
-        assert!(drawn.iter().any(|us| *us < 11_500) && drawn.iter().any(|us| *us > 13_500));
+        let draw_count = series(7, 3, Direction::Reply);
+        assert!(draw_count.iter().all(|us| (10_000..=15_000).contains(us)));
+        assert!(draw_count.iter().any(|us| *us < 11_500) && draw_count.iter().any(|us| *us > 13_500));
     }
 
     #[test]

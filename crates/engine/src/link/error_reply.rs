@@ -13,7 +13,7 @@ use crate::wire::{Cursor, ParseError, text};
 /// from this marker up to the next one.
 const ROLLBACK_MARKER: &str = "aegis_error_reply_rollback";
 const CANCEL_MARKER: &str = "aegis_error_reply_cancel";
-const CANCELLED: &[u8] = b"SERROR\0VERROR\0C57014\0Mcanceling statement due to user request\0\0";
+const CANCELLED_ERROR_FIELDS: &[u8] = b"SERROR\0VERROR\0C57014\0Mcanceling statement due to user request\0\0";
 
 /// A command that a real store may answer with an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub(super) enum SqlKind {
 }
 
 impl FallibleCommand {
-    pub(super) fn can_get(&self, error: StoreError) -> bool {
+    pub(super) fn can_fail_with(&self, error: StoreError) -> bool {
         match self {
             FallibleCommand::RedisRead | FallibleCommand::RedisExec { writes: false } => error == StoreError::Busy,
             FallibleCommand::RedisWrite | FallibleCommand::RedisExec { writes: true } => {
@@ -111,13 +111,13 @@ impl ReplyEditor {
                 Err(ParseError::Invalid) => (ReplyKind::Other, unread.len()),
                 Err(ParseError::Incomplete) => break,
             };
-            let quotes = |marker: &str| matches!(&message, ReplyKind::Error(text) if text.contains(marker));
-            self.is_rolling_back |= quotes(ROLLBACK_MARKER);
-            if let Some(error) = StoreError::ALL.into_iter().find(|error| quotes(&marker(*error))) {
-                edited.extend(self.wording(error));
+            let contains_marker = |marker: &str| matches!(&message, ReplyKind::Error(text) if text.contains(marker));
+            self.is_rolling_back |= contains_marker(ROLLBACK_MARKER);
+            if let Some(error) = StoreError::ALL.into_iter().find(|error| contains_marker(&marker(*error))) {
+                edited.extend(self.error_message(error));
                 self.is_rolling_back = false;
-            } else if quotes(CANCEL_MARKER) {
-                edited.extend(encode(b'E', CANCELLED));
+            } else if contains_marker(CANCEL_MARKER) {
+                edited.extend(encode(b'E', CANCELLED_ERROR_FIELDS));
             } else if !self.is_rolling_back || matches!(message, ReplyKind::Unasked) {
                 edited.extend(&unread[start..end]);
             }
@@ -143,17 +143,17 @@ impl ReplyEditor {
     }
 
     /// The error as the store itself sends it.
-    fn wording(&self, error: StoreError) -> Vec<u8> {
+    fn error_message(&self, error: StoreError) -> Vec<u8> {
         let (redis_prefix, postgres_cause) = match self.is_rolling_back {
             true => ("EXECABORT Transaction discarded because of: ", "read/write dependencies among transactions"),
             false => ("", "concurrent update"),
         };
-        let of_redis = |text: &str| format!("-{redis_prefix}{text}\r\n").into_bytes();
+        let redis_error = |text: &str| format!("-{redis_prefix}{text}\r\n").into_bytes();
         match error {
             StoreError::Busy => {
-                of_redis("BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+                redis_error("BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
             }
-            StoreError::ReadOnly => of_redis("READONLY You can't write against a read only replica."),
+            StoreError::ReadOnly => redis_error("READONLY You can't write against a read only replica."),
             StoreError::Serialization => {
                 let fields = format!("SERROR\0VERROR\0C40001\0Mcould not serialize access due to {postgres_cause}\0\0");
                 encode(b'E', fields.as_bytes())

@@ -11,7 +11,7 @@ use super::delay::Jitter;
 use super::rules::LinkRules;
 
 /// Maximum number of queued bytes per direction. At this limit the link stops reading, and TCP slows the sender down.
-pub(super) const MAX_QUEUED: usize = 1 << 20;
+pub(super) const MAX_QUEUED_BYTES: usize = 1 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StreamEnd {
@@ -42,7 +42,7 @@ struct QueuedChunk {
 
 #[derive(Debug)]
 enum QueueItem {
-    Bytes { bytes: Vec<u8>, passed: usize },
+    Bytes { bytes: Vec<u8>, forwarded_bytes: usize },
     End(StreamEnd),
 }
 
@@ -77,7 +77,7 @@ impl FlowBuffer {
     }
 
     pub(super) fn may_read(&self, rules: &LinkRules) -> bool {
-        rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED
+        rules.may_read() && !self.has_ended && self.bytes_queued < MAX_QUEUED_BYTES
     }
 
     /// Whether to watch the socket for incoming bytes without reading them. During a partition, this tells the link
@@ -99,7 +99,7 @@ impl FlowBuffer {
     pub(super) fn push(&mut self, bytes: &[u8], now_us: u64, rules: &LinkRules) {
         self.bytes_queued += bytes.len();
         self.bytes_pushed += bytes.len();
-        self.enqueue(QueueItem::Bytes { bytes: bytes.to_vec(), passed: 0 }, now_us, rules);
+        self.enqueue(QueueItem::Bytes { bytes: bytes.to_vec(), forwarded_bytes: 0 }, now_us, rules);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -113,18 +113,18 @@ impl FlowBuffer {
 
     /// Replaces a queued part of the pushed stream. It must lie behind every part that was replaced before.
     pub(super) fn replace(&mut self, part: Range<usize>, substitute: &[u8]) {
-        let mut end = self.bytes_pushed;
+        let mut chunk_end = self.bytes_pushed;
         for chunk in self.queue.iter_mut().rev() {
             let QueueItem::Bytes { bytes, .. } = &mut chunk.item else { continue };
             let length = bytes.len();
-            let index = |position: usize| length.saturating_sub(end.saturating_sub(position));
-            let within = index(part.start)..index(part.end);
-            if end - part.start <= length {
-                bytes.splice(within, substitute.iter().copied());
+            let index_in_chunk = |position: usize| length.saturating_sub(chunk_end.saturating_sub(position));
+            let range_in_chunk = index_in_chunk(part.start)..index_in_chunk(part.end);
+            if chunk_end - part.start <= length {
+                bytes.splice(range_in_chunk, substitute.iter().copied());
                 break;
             }
-            bytes.drain(within);
-            end -= length;
+            bytes.drain(range_in_chunk);
+            chunk_end -= length;
         }
         self.queue.retain(|chunk| !matches!(&chunk.item, QueueItem::Bytes { bytes, .. } if bytes.is_empty()));
         self.bytes_queued = self.bytes_queued - part.len() + substitute.len();
@@ -147,7 +147,7 @@ impl FlowBuffer {
         match self.queue.front() {
             Some(next) if rules.may_pass(self.direction) => match &next.item {
                 _ if next.due_us > now_us && !rules.is_delay_lifted => FlowStep::At(next.due_us),
-                QueueItem::Bytes { bytes, passed } => FlowStep::Bytes(&bytes[*passed..]),
+                QueueItem::Bytes { bytes, forwarded_bytes } => FlowStep::Bytes(&bytes[*forwarded_bytes..]),
                 QueueItem::End(end) => FlowStep::End(*end),
             },
             _ => FlowStep::Nothing,
@@ -156,14 +156,15 @@ impl FlowBuffer {
 
     /// Dequeues `count` forwarded bytes. Returns how long the link delayed them, in microseconds.
     pub(super) fn consume(&mut self, count: usize, now_us: u64) -> u64 {
-        let Some(QueuedChunk { arrived_us, item: QueueItem::Bytes { bytes, passed }, .. }) = self.queue.front_mut()
+        let Some(QueuedChunk { arrived_us, item: QueueItem::Bytes { bytes, forwarded_bytes }, .. }) =
+            self.queue.front_mut()
         else {
             return 0;
         };
         let kept_us = now_us.saturating_sub(*arrived_us);
-        *passed += count;
+        *forwarded_bytes += count;
         self.bytes_queued -= count;
-        if *passed == bytes.len() {
+        if *forwarded_bytes == bytes.len() {
             self.queue.pop_front();
         }
         kept_us
@@ -211,12 +212,12 @@ mod tests {
             assert!(flow.has_all_from(1) && !flow.has_all_from(0));
             flow.replace(1..3, b"longer");
             flow.replace(4..9, b"-");
-            let mut passed = Vec::new();
+            let mut forwarded_bytes = Vec::new();
             while let FlowStep::Bytes(bytes) = flow.next(0, &rules) {
-                passed.push(bytes[0]);
+                forwarded_bytes.push(bytes[0]);
                 flow.consume(1, 0);
             }
-            assert_eq!(passed, b"longer3-9");
+            assert_eq!(forwarded_bytes, b"longer3-9");
             assert!(flow.is_empty());
         }
     }
@@ -294,7 +295,7 @@ mod tests {
         reply.push(b"b", 0, &hold_requests());
         assert_eq!(flow.next(1 << 40, &hold_requests()), FlowStep::Nothing);
         assert_eq!(reply.next(0, &hold_requests()), FlowStep::Bytes(b"b"));
-        flow.push(&vec![0; MAX_QUEUED - 2], 1, &hold_requests());
+        flow.push(&vec![0; MAX_QUEUED_BYTES - 2], 1, &hold_requests());
         assert!(flow.may_read(&hold_requests()));
         flow.push(b"z", 2, &hold_requests());
         assert!(!flow.may_read(&hold_requests()));

@@ -104,7 +104,7 @@ struct Link {
     port: u16,
     rules: watch::Sender<LinkRules>,
     /// The number of connections on which the link may still have requests to forward.
-    requesting: watch::Receiver<usize>,
+    active_connections: watch::Receiver<usize>,
 }
 
 /// The links of one run. Cheap to clone. When the last clone is dropped, all ports and connections are closed.
@@ -120,12 +120,12 @@ impl Links {
     /// to.
     pub fn start(
         upstream: impl Fn(Endpoint) -> Upstream,
-        passed: mpsc::UnboundedSender<ForwardedMessage>,
+        message_sender: mpsc::UnboundedSender<ForwardedMessage>,
     ) -> Result<Links, LinkError> {
         let upstreams = Endpoint::of_replicas().map(|endpoint| (endpoint, upstream(endpoint))).collect();
         let upstreams = Arc::new(Mutex::new(upstreams));
         let (new_links, receiver) = mpsc::unbounded_channel();
-        thread::start(receiver, upstreams.clone(), passed)?;
+        thread::start(receiver, upstreams.clone(), message_sender)?;
         Ok(Links { links: Arc::default(), upstreams, new_links })
     }
 
@@ -168,16 +168,22 @@ impl Links {
 
     fn open_link(&self, id: &LinkId) -> Result<Link, LinkError> {
         let (sender, rules) = watch::channel(LinkRules::default());
-        let (count, requesting) = watch::channel(0);
+        let (count, active_connections) = watch::channel(0);
         let port = self.listen(id, rules, count, None)?;
-        Ok(Link { port, adapter_port: None, adapter_requests: RequestCounter::default(), rules: sender, requesting })
+        Ok(Link {
+            port,
+            adapter_port: None,
+            adapter_requests: RequestCounter::default(),
+            rules: sender,
+            active_connections,
+        })
     }
 
     fn listen(
         &self,
         id: &LinkId,
         rules: watch::Receiver<LinkRules>,
-        requesting: watch::Sender<usize>,
+        active_connections: watch::Sender<usize>,
         adapter_requests: Option<RequestCounter>,
     ) -> Result<u16, LinkError> {
         let bind = || {
@@ -189,7 +195,7 @@ impl Links {
         let (listener, port) =
             bind().map_err(|source| LinkError::Bind { replica: id.replica.clone(), endpoint: id.endpoint, source })?;
         self.new_links
-            .send(NewLink { id: id.clone(), listener, rules, requesting, adapter_requests })
+            .send(NewLink { id: id.clone(), listener, rules, active_connections, adapter_requests })
             .map_err(|_| LinkError::Ended)?;
         Ok(port)
     }
@@ -200,12 +206,12 @@ impl Links {
         let links: Vec<_> = {
             let links = self.links.lock();
             let of_replica = links.iter().filter(|(id, _)| id.replica == replica);
-            of_replica.map(|(_, link)| (link.rules.subscribe(), link.requesting.clone())).collect()
+            of_replica.map(|(_, link)| (link.rules.subscribe(), link.active_connections.clone())).collect()
         };
-        for (mut rules, mut requesting) in links {
+        for (mut rules, mut active_connections) in links {
             // Ignore errors from `wait_for`. They mean that the link was closed, so there is nothing left to wait for.
             tokio::select! {
-                _ = requesting.wait_for(|count| *count == 0) => {}
+                _ = active_connections.wait_for(|count| *count == 0) => {}
                 _ = rules.wait_for(|rules| !rules.may_pass(Direction::Request)) => {}
             }
         }
@@ -214,24 +220,24 @@ impl Links {
     /// Closes the links of a replica and resets its connections.
     pub fn remove(&self, replica: &str) {
         self.links.lock().retain(|id, link| {
-            let stays = id.replica != replica;
-            if !stays {
+            let is_kept = id.replica != replica;
+            if !is_kept {
                 link.rules.send_modify(|rules| rules.closed = true);
             }
-            stays
+            is_kept
         });
     }
 
     /// Simulates a network partition: the link stops reading both sockets, so bytes and FIN wait in the kernel. New
     /// connections are accepted but get no answer.
     pub fn cut(&self, replica: &str, endpoint: Endpoint) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| rules.cut = true)
+        self.update_rules(replica, endpoint, |rules| rules.cut = true)
     }
 
     /// Ends the partition that [`Links::cut`] began, and delivers the buffered bytes. If `drop` is set, resets the
     /// connections instead. Does nothing if there is no partition.
     pub fn heal(&self, replica: &str, endpoint: Endpoint, drop: bool) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| {
+        self.update_rules(replica, endpoint, |rules| {
             if std::mem::take(&mut rules.cut) && drop {
                 rules.resets += 1;
             }
@@ -241,7 +247,7 @@ impl Links {
     /// Delays all bytes read from now on, in both directions. Pass `Delay::default()` to remove the delay. Bytes that
     /// are already queued keep their old delay.
     pub fn delay(&self, replica: &str, endpoint: Endpoint, delay: Delay) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| rules.delay = delay)
+        self.update_rules(replica, endpoint, |rules| rules.delay = delay)
     }
 
     /// Lifts the delays of the links to some endpoints, and puts those of the others back in force.
@@ -253,7 +259,7 @@ impl Links {
 
     /// Buffers all traffic in `direction` until `let_go` is called.
     pub fn hold(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| rules.hold.set(direction, true))
+        self.update_rules(replica, endpoint, |rules| rules.hold.set(direction, true))
     }
 
     /// Like [`Links::hold`], but adapters may first send `nth - 1` more requests on this link, and get their replies.
@@ -266,18 +272,18 @@ impl Links {
     ) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         let total = self.links.lock().get(&id).map_or(0, |link| link.adapter_requests.total());
-        self.change(replica, endpoint, |rules| {
+        self.update_rules(replica, endpoint, |rules| {
             rules.hold.set(direction, true);
-            rules.first_held = Some(total + nth);
+            rules.first_held_request = Some(total + nth);
         })
     }
 
     /// Undoes [`Links::hold`]: delivers the bytes buffered in `direction` and resumes forwarding.
     pub fn let_go(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| {
+        self.update_rules(replica, endpoint, |rules| {
             rules.hold.set(direction, false);
             if rules.hold == HeldDirections::default() {
-                rules.first_held = None;
+                rules.first_held_request = None;
             }
         })
     }
@@ -294,20 +300,20 @@ impl Links {
     /// Like [`Links::checkpoint`], for one link.
     pub fn checkpoint_on(&self, replica: &str, endpoint: Endpoint) -> Result<Checkpoint, LinkError> {
         let (sender, checkpoint) = Checkpoint::open();
-        self.change(replica, endpoint, |rules| rules.checkpoint = Some(sender))?;
+        self.update_rules(replica, endpoint, |rules| rules.checkpoint = Some(sender))?;
         Ok(checkpoint)
     }
 
     /// Sends no more requests of this link to its checkpoint.
     pub fn close_checkpoint(&self, replica: &str, endpoint: Endpoint) -> Result<(), LinkError> {
-        self.change(replica, endpoint, |rules| rules.checkpoint = None)
+        self.update_rules(replica, endpoint, |rules| rules.checkpoint = None)
     }
 
     /// Drops the next reply to a command or an effect, and resets its connection. The returned value then turns true.
     pub fn lose_reply(&self, replica: &str, endpoint: Endpoint) -> Result<watch::Receiver<bool>, LinkError> {
-        let (has_happened, watching) = watch::channel(false);
-        self.change(replica, endpoint, |rules| rules.loss = Some(ReplyLoss { has_happened }))?;
-        Ok(watching)
+        let (has_happened, receiver) = watch::channel(false);
+        self.update_rules(replica, endpoint, |rules| rules.reply_loss = Some(ReplyLoss { has_happened }))?;
+        Ok(receiver)
     }
 
     /// Resets every replica's connections to `endpoint`. Faults stay in force.
@@ -362,7 +368,12 @@ impl Links {
         self.upstreams.lock().remove(&endpoint);
     }
 
-    fn change(&self, replica: &str, endpoint: Endpoint, change: impl FnOnce(&mut LinkRules)) -> Result<(), LinkError> {
+    fn update_rules(
+        &self,
+        replica: &str,
+        endpoint: Endpoint,
+        change: impl FnOnce(&mut LinkRules),
+    ) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         match self.links.lock().get(&id) {
             // This blocks only briefly, because connection tasks never await while they hold the lock on the rules.

@@ -25,16 +25,16 @@ use crate::clock::now_us;
 use crate::protocol::session::SessionName;
 
 /// The timeout for connecting to a store or the bank. Both are expected on this machine or the local network.
-const CONNECT_LIMIT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the link waits for a last reply after the replica has sent FIN. Giving up is safe: replicas never
 /// half-close, so nobody would read that reply. Without this limit, every retry against a paused store would leave a
 /// connection open.
-const LAST_REPLY_LIMIT: Duration = Duration::from_secs(2);
+const LAST_REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// etcd drops a request whose connection closes before it is done. If a late request and its FIN arrived together, chance
 /// would decide whether it takes effect. So the FIN waits for the reply, for at most this long.
-const ETCD_REPLY_LIMIT_US: u64 = 1_000_000;
+const ETCD_REPLY_TIMEOUT_US: u64 = 1_000_000;
 const ETCD_REPLY_POLL_US: u64 = 5000;
 
 /// Identifies a connection by two numbers, each counted from 1.
@@ -48,16 +48,16 @@ pub(super) struct ConnectionNumber {
 }
 
 /// A guard that counts one connection as possibly having more requests to forward. Dropping it decrements the count.
-pub(super) struct RequestingConnection(Rc<watch::Sender<usize>>);
+pub(super) struct ActiveConnection(Rc<watch::Sender<usize>>);
 
-impl RequestingConnection {
-    pub(super) fn begin(count: &Rc<watch::Sender<usize>>) -> RequestingConnection {
+impl ActiveConnection {
+    pub(super) fn begin(count: &Rc<watch::Sender<usize>>) -> ActiveConnection {
         count.send_modify(|count| *count += 1);
-        RequestingConnection(count.clone())
+        ActiveConnection(count.clone())
     }
 }
 
-impl Drop for RequestingConnection {
+impl Drop for ActiveConnection {
     fn drop(&mut self) {
         self.0.send_modify(|count| *count -= 1);
     }
@@ -85,14 +85,14 @@ struct WakeCondition {
 struct ProxiedConnection {
     replica: Socket,
     upstream: Socket,
-    accepted_at: u64,
+    resets_at_accept: u64,
     number: ConnectionNumber,
     id: LinkId,
     reporter: Reporter,
     splitter: RefCell<MessageSplitter>,
     /// Decodes the traffic of a user-supplied lock's adapter. `None` on all other connections.
     decoder: Option<RefCell<Decoder>>,
-    checked: RefCell<StoppedRequests>,
+    stopped_requests: RefCell<StoppedRequests>,
     /// Set once a request has been made to fail with an error.
     editor: RefCell<Option<ReplyEditor>>,
     /// Whether the next byte from the store is known to begin a message.
@@ -100,12 +100,12 @@ struct ProxiedConnection {
     /// Notified when the replica's FIN has been passed on.
     replica_closed: Notify,
     /// When the last bytes of a request were forwarded.
-    requested_us: Cell<u64>,
+    last_request_us: Cell<u64>,
 }
 
 /// Detects message boundaries: a new message begins whenever the traffic changes direction.
 struct MessageSplitter {
-    last: Option<Direction>,
+    last_direction: Option<Direction>,
     sniffer: Sniffer,
 }
 
@@ -116,18 +116,18 @@ pub(super) async fn serve(
     upstream: impl Fn() -> Option<Upstream>,
     mut rules: watch::Receiver<LinkRules>,
     reporter: Reporter,
-    requesting: RequestingConnection,
+    active_connections: ActiveConnection,
 ) {
-    let accepted_at = rules.borrow().resets;
+    let resets_at_accept = rules.borrow().resets;
     let Ok(replica) = Socket::tcp(replica) else { return };
     // During a network partition, the replica gets no answer, not even a refused connection.
-    let healed = rules.wait_for(|rules| !rules.cut || !rules.is_alive(accepted_at)).await;
-    if !healed.is_ok_and(|rules| rules.is_alive(accepted_at)) {
+    let healed = rules.wait_for(|rules| !rules.cut || !rules.is_alive(resets_at_accept)).await;
+    if !healed.is_ok_and(|rules| rules.is_alive(resets_at_accept)) {
         return replica.reset();
     }
     let connected = match upstream() {
         Some(upstream) => {
-            timeout(CONNECT_LIMIT, Socket::connect(&upstream)).await.unwrap_or_else(|limit| Err(limit.into()))
+            timeout(CONNECT_TIMEOUT, Socket::connect(&upstream)).await.unwrap_or_else(|limit| Err(limit.into()))
         }
         None => Err(io::ErrorKind::NotFound.into()),
     };
@@ -138,36 +138,36 @@ pub(super) async fn serve(
             return replica.reset();
         }
     };
-    let splitter = RefCell::new(MessageSplitter { last: None, sniffer: Sniffer::new(id.endpoint) });
+    let splitter = RefCell::new(MessageSplitter { last_direction: None, sniffer: Sniffer::new(id.endpoint) });
     let replica_closed = Notify::new();
     let decoder = reporter.adapter_requests.clone().map(|counter| RefCell::new(Decoder::new(id.endpoint, counter)));
-    let checked = RefCell::default();
+    let stopped_requests = RefCell::default();
     let connection = ProxiedConnection {
         replica,
         upstream,
-        accepted_at,
+        resets_at_accept,
         number,
         id,
         reporter,
         splitter,
         decoder,
-        checked,
+        stopped_requests,
         editor: RefCell::default(),
         is_between_replies: watch::Sender::new(true),
         replica_closed,
-        requested_us: Cell::new(0),
+        last_request_us: Cell::new(0),
     };
     let requests = async {
-        let ended = connection.pump(Direction::Request, rules.clone()).await;
-        drop(requesting);
-        ended
+        let result = connection.pump(Direction::Request, rules.clone()).await;
+        drop(active_connections);
+        result
     };
-    let both = async { tokio::try_join!(requests, connection.pump(Direction::Reply, rules.clone())) };
-    let ended = tokio::select! {
-        ended = both => ended.map(|_| ()),
+    let both_directions = async { tokio::try_join!(requests, connection.pump(Direction::Reply, rules.clone())) };
+    let result = tokio::select! {
+        result = both_directions => result.map(|_| ()),
         () = connection.wait_until_abandoned(rules.clone()) => Err(ConnectionBroken),
     };
-    if let Err(ConnectionBroken) = ended {
+    if let Err(ConnectionBroken) = result {
         connection.replica.reset();
     }
 }
@@ -184,7 +184,7 @@ impl ProxiedConnection {
         loop {
             let (step, should_watch) = {
                 let rules = rules.borrow_and_update();
-                if !rules.is_alive(self.accepted_at) {
+                if !rules.is_alive(self.resets_at_accept) {
                     return Err(ConnectionBroken);
                 }
                 // What a checkpoint has let pass must not wait for the request behind it.
@@ -221,11 +221,11 @@ impl ProxiedConnection {
         flow: &mut FlowBuffer,
         rules: &mut watch::Receiver<LinkRules>,
     ) -> Result<(), ConnectionBroken> {
-        let failures = std::mem::take(&mut self.checked.borrow_mut().failures);
+        let failures = std::mem::take(&mut self.stopped_requests.borrow_mut().failures);
         for failure in failures {
             tokio::select! {
                 done = self.apply_checkpoint_result(failure, flow) => done?,
-                _ = rules.wait_for(|rules| !rules.is_alive(self.accepted_at)) => return Err(ConnectionBroken),
+                _ = rules.wait_for(|rules| !rules.is_alive(self.resets_at_accept)) => return Err(ConnectionBroken),
             }
         }
         Ok(())
@@ -276,7 +276,7 @@ impl ProxiedConnection {
         flow: &mut FlowBuffer,
         rules: &LinkRules,
     ) -> Result<AfterRound, ConnectionBroken> {
-        if direction == Direction::Request && !self.checked.borrow().failures.is_empty() {
+        if direction == Direction::Request && !self.stopped_requests.borrow().failures.is_empty() {
             return Ok(AfterRound::Stopped);
         }
         let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().has_held_request());
@@ -296,7 +296,7 @@ impl ProxiedConnection {
                 FlowStep::Bytes(bytes) => match target.try_write(bytes) {
                     Ok(count) => {
                         match direction {
-                            Direction::Request => self.requested_us.set(now_us),
+                            Direction::Request => self.last_request_us.set(now_us),
                             Direction::Reply => self.decode(direction, &bytes[..count], now_us, flow, rules),
                         }
                         let kept_us = flow.consume(count, now_us);
@@ -333,14 +333,14 @@ impl ProxiedConnection {
     fn awaits_etcd(&self, now_us: u64) -> bool {
         self.id.endpoint == Endpoint::Etcd
             && self.decoder.is_none()
-            && self.splitter.borrow().last == Some(Direction::Request)
-            && now_us < self.requested_us.get() + ETCD_REPLY_LIMIT_US
+            && self.splitter.borrow().last_direction == Some(Direction::Request)
+            && now_us < self.last_request_us.get() + ETCD_REPLY_TIMEOUT_US
     }
 
     /// Uses up the link's order to lose a reply, if this connection works for a schedule. On an adapter's connection,
     /// the order catches the same requests as a hold.
     fn loses_reply(&self, rules: &LinkRules) -> bool {
-        let Some(loss) = rules.loss.as_ref().filter(|loss| !*loss.has_happened.borrow()) else { return false };
+        let Some(loss) = rules.reply_loss.as_ref().filter(|loss| !*loss.has_happened.borrow()) else { return false };
         let has_held_request = match &self.decoder {
             Some(decoder) => decoder.borrow().has_held_request(),
             None => {
@@ -352,14 +352,14 @@ impl ProxiedConnection {
     }
 
     /// Completes when the link should give up the connection. After the replica closes its side, waits for
-    /// `LAST_REPLY_LIMIT` plus any injected delay. If a fault is then blocking replies, the wait restarts when the
+    /// `LAST_REPLY_TIMEOUT` plus any injected delay. If a fault is then blocking replies, the wait restarts when the
     /// fault ends.
     async fn wait_until_abandoned(&self, mut rules: watch::Receiver<LinkRules>) {
         self.replica_closed.notified().await;
-        let passes = |rules: &LinkRules| rules.may_pass(Direction::Reply);
-        while let Ok(slowed) = rules.wait_for(passes).await.map(|rules| rules.delay.longest()) {
-            sleep(LAST_REPLY_LIMIT + slowed).await;
-            if passes(&rules.borrow()) {
+        let replies_pass = |rules: &LinkRules| rules.may_pass(Direction::Reply);
+        while let Ok(injected_delay) = rules.wait_for(replies_pass).await.map(|rules| rules.delay.longest()) {
+            sleep(LAST_REPLY_TIMEOUT + injected_delay).await;
+            if replies_pass(&rules.borrow()) {
                 return;
             }
         }
@@ -368,7 +368,7 @@ impl ProxiedConnection {
     /// Reports the start of a new message if the traffic has changed direction. Take the timestamp `at_us` before
     /// forwarding the bytes, so that it is earlier than any reaction to the message.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
-        let last = self.splitter.borrow_mut().last.replace(direction);
+        let last = self.splitter.borrow_mut().last_direction.replace(direction);
         if last != Some(direction) && self.decoder.is_none() {
             self.send_report(direction, at_us, kept_us, None);
         }
@@ -378,15 +378,15 @@ impl ProxiedConnection {
     fn decode(&self, direction: Direction, bytes: &[u8], at_us: u64, flow: &FlowBuffer, rules: &LinkRules) {
         let Some(decoder) = &self.decoder else { return };
         let mut decoder = decoder.borrow_mut();
-        let mut checked = self.checked.borrow_mut();
+        let mut stopped_requests = self.stopped_requests.borrow_mut();
         for mut message in decoder.feed(direction, bytes, rules) {
-            message.target.take_if(|target| !flow.has_all_from(target.bytes.start));
+            message.fallible_span.take_if(|target| !flow.has_all_from(target.bytes.start));
             match (direction, &rules.checkpoint) {
                 (Direction::Request, Some(sender)) => {
-                    checked.stop(sender, &self.id, &message, decoder.has_held_request())
+                    stopped_requests.send_to_checkpoint(sender, &self.id, &message, decoder.has_held_request())
                 }
                 (Direction::Request, None) => {}
-                (Direction::Reply, _) => checked.answer(&message),
+                (Direction::Reply, _) => stopped_requests.record_reply(&message),
             }
             self.send_report(direction, at_us, 0, Some(message));
         }

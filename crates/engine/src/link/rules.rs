@@ -16,14 +16,14 @@ pub struct LinkRules {
     /// The number of the adapters' request at which the hold begins, as the link's `RequestCounter` counts. `None`: it
     /// begins at the first request that may write.
     #[serde(skip)]
-    pub(super) first_held: Option<u64>,
+    pub(super) first_held_request: Option<u64>,
     /// The delay for bytes that are read from now on.
     pub delay: Delay,
     /// Whether all bytes pass at once for the time being, also those that are already delayed.
     #[serde(skip)]
     pub(super) is_delay_lifted: bool,
     #[serde(skip)]
-    pub(super) loss: Option<ReplyLoss>,
+    pub(super) reply_loss: Option<ReplyLoss>,
     /// Where the requests on the adapter port wait, as long as the checkpoint exists.
     #[serde(skip)]
     pub(super) checkpoint: Option<CheckpointSender>,
@@ -83,8 +83,9 @@ impl LinkRules {
         !self.cut && !self.hold.holds(direction)
     }
 
-    /// Whether a connection may stay open. `accepted_at` is the value of `resets` when the connection was accepted.
-    pub(super) fn is_alive(&self, accepted_at: u64) -> bool {
-        !self.closed && self.resets == accepted_at
+    /// Whether a connection may stay open. `resets_at_accept` is the value of `resets` when the connection was
+    /// accepted.
+    pub(super) fn is_alive(&self, resets_at_accept: u64) -> bool {
+        !self.closed && self.resets == resets_at_accept
     }
 }

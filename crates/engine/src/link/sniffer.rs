@@ -62,7 +62,7 @@ impl Sniffer {
                 SnifferState::Redis => parse_command(&mut input),
                 SnifferState::ZooKeeper => parse_connect(&mut input),
                 SnifferState::Http => parse_head(&mut input),
-                SnifferState::HttpBody(left) => skip_body(&mut input, left),
+                SnifferState::HttpBody(remaining) => skip_body(&mut input, remaining),
                 SnifferState::Done => return self.unread = Vec::new(),
             };
             match parsed {
@@ -92,8 +92,8 @@ fn parse_startup(input: &mut Cursor) -> Parsed {
 
 /// Parses ZooKeeper's connect request. The lab's client appends the session's name to it.
 fn parse_connect(input: &mut Cursor) -> Parsed {
-    const NAME_AT: usize = 45;
-    Ok((input.sized()?.get(NAME_AT..).map(text), SnifferState::Done))
+    const NAME_OFFSET: usize = 45;
+    Ok((input.sized()?.get(NAME_OFFSET..).map(text), SnifferState::Done))
 }
 
 fn parse_command(input: &mut Cursor) -> Parsed {
@@ -118,19 +118,19 @@ fn parse_head(input: &mut Cursor) -> Parsed {
             .filter_map(|line| line.split_once(':'))
             .find_map(|(name, value)| name.trim().eq_ignore_ascii_case(wanted).then(|| value.trim().to_owned()))
     };
-    let body = match header("content-length") {
+    let body_length = match header("content-length") {
         Some(length) => length.parse().map_err(|_| ParseError::Invalid)?,
         None => 0,
     };
-    Ok((header(SESSION_HEADER), SnifferState::HttpBody(body)))
+    Ok((header(SESSION_HEADER), SnifferState::HttpBody(body_length)))
 }
 
-fn skip_body(input: &mut Cursor, left: usize) -> Parsed {
-    let here = input.bytes(left.min(input.0.len()))?.len();
-    match left - here {
+fn skip_body(input: &mut Cursor, remaining: usize) -> Parsed {
+    let skipped = input.bytes(remaining.min(input.0.len()))?.len();
+    match remaining - skipped {
         0 => Ok((None, SnifferState::Http)),
-        _ if here == 0 => Err(ParseError::Incomplete),
-        still => Ok((None, SnifferState::HttpBody(still))),
+        _ if skipped == 0 => Err(ParseError::Incomplete),
+        still_to_skip => Ok((None, SnifferState::HttpBody(still_to_skip))),
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::task::{LocalSet, spawn_local};
 use tokio::time::sleep;
 
 use super::decoder::RequestCounter;
-use super::pump::{self, ConnectionNumber, RequestingConnection};
+use super::pump::{self, ActiveConnection, ConnectionNumber};
 use super::rules::LinkRules;
 use super::socket::Upstream;
 use super::{ForwardedMessage, LinkError, LinkId, Reporter};
@@ -31,24 +31,25 @@ pub(super) struct NewLink {
     pub(super) adapter_requests: Option<RequestCounter>,
     pub(super) rules: watch::Receiver<LinkRules>,
     /// The number of connections on which the link may still have requests to forward.
-    pub(super) requesting: watch::Sender<usize>,
+    pub(super) active_connections: watch::Sender<usize>,
 }
 
 /// Starts the link thread. The thread ends and closes all sockets when the sender of `new_links` is dropped.
 pub(super) fn start(
     mut new_links: mpsc::UnboundedReceiver<NewLink>,
     upstreams: Upstreams,
-    passed: mpsc::UnboundedSender<ForwardedMessage>,
+    message_sender: mpsc::UnboundedSender<ForwardedMessage>,
 ) -> Result<(), LinkError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(LinkError::Start)?;
     std::thread::Builder::new()
         .name("links".to_owned())
         .spawn(move || {
             LocalSet::new().block_on(&runtime, async move {
-                let accepted = Rc::new(Cell::new(0));
+                let connection_count = Rc::new(Cell::new(0));
                 while let Some(link) = new_links.recv().await {
-                    let reporter = Reporter { sender: passed.clone(), adapter_requests: link.adapter_requests.clone() };
-                    spawn_local(accept(link, upstreams.clone(), reporter, accepted.clone()));
+                    let reporter =
+                        Reporter { sender: message_sender.clone(), adapter_requests: link.adapter_requests.clone() };
+                    spawn_local(accept(link, upstreams.clone(), reporter, connection_count.clone()));
                 }
             });
         })
@@ -57,9 +58,9 @@ pub(super) fn start(
 }
 
 /// Accepts connections until the link is closed.
-async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepted: Rc<Cell<u64>>) {
-    let NewLink { id, listener, mut rules, requesting, .. } = link;
-    let requesting = Rc::new(requesting);
+async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, connection_count: Rc<Cell<u64>>) {
+    let NewLink { id, listener, mut rules, active_connections, .. } = link;
+    let active_connections = Rc::new(active_connections);
     let listener = match tokio::net::TcpListener::from_std(listener) {
         Ok(listener) => listener,
         Err(error) => {
@@ -73,22 +74,22 @@ async fn accept(link: NewLink, upstreams: Upstreams, reporter: Reporter, accepte
         let (upstreams, endpoint) = (upstreams, id.endpoint);
         Rc::new(move || upstreams.lock().get(&endpoint).cloned())
     };
-    let served = rules.clone();
+    let connection_rules = rules.clone();
     let accepting = async {
         for on_link in 1.. {
             match listener.accept().await {
                 Ok((replica, _)) => {
-                    accepted.set(accepted.get() + 1);
-                    let number = ConnectionNumber { on_link, overall: accepted.get() };
+                    connection_count.set(connection_count.get() + 1);
+                    let number = ConnectionNumber { on_link, overall: connection_count.get() };
                     let upstream = upstream.clone();
                     spawn_local(pump::serve(
                         replica,
                         number,
                         id.clone(),
                         move || upstream(),
-                        served.clone(),
+                        connection_rules.clone(),
                         reporter.clone(),
-                        RequestingConnection::begin(&requesting),
+                        ActiveConnection::begin(&active_connections),
                     ));
                 }
                 Err(error) => {

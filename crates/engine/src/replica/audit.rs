@@ -22,13 +22,13 @@ use crate::clock::now_us;
 /// The name under which the event log lists this Postgres connection.
 const SESSION: &str = "audit";
 /// The first id for audit commands. It is large, so that these ids do not collide with those of strategy commands.
-const FIRST_COMMAND: u32 = 1_000_000_000;
+const FIRST_COMMAND_ID: u32 = 1_000_000_000;
 
 const INSERT: &str = "insert into audit (attempt, schedule, fire_at, replica, epoch, outcome)\n\
                       values ($1::text, $2::text, $3::timestamptz, $4::text, $5::bigint, $6::text)";
 
-/// The first insert may have worked, although its answer was lost.
-const INSERT_AGAIN: &str = "insert into audit (attempt, schedule, fire_at, replica, epoch, outcome)\n\
+/// The statement for a resent row. The first insert may have worked, although its answer was lost.
+const INSERT_IF_MISSING: &str = "insert into audit (attempt, schedule, fire_at, replica, epoch, outcome)\n\
                             select $1::text, $2::text, $3::timestamptz, $4::text, $5::bigint, $6::text\n\
                             where not exists (select from audit where attempt = $1::text)";
 
@@ -36,11 +36,11 @@ const INSERT_AGAIN: &str = "insert into audit (attempt, schedule, fire_at, repli
 pub(super) struct AuditWriter {
     context: Rc<ReplicaContext>,
     session: SessionHandle<PostgresClient>,
-    commands: Rc<Cell<u32>>,
+    next_command_id: Rc<Cell<u32>>,
     timeout: Duration,
     /// Whether a row is sent once more if its connection was lost. In lockstep, the table must not depend on whether
     /// the replica had noticed the loss before it wrote.
-    repeats_rows: bool,
+    resends_lost_rows: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -62,25 +62,25 @@ impl AuditWriter {
         setup: &Setup,
     ) -> Result<(AuditWriter, oneshot::Receiver<()>), Error> {
         let store_timeout = Duration::from_millis(setup.store_timeout_ms);
-        let repeats_rows = setup.is_in_lockstep();
+        let resends_lost_rows = setup.is_in_lockstep();
         let mut statements = vec![INSERT, READ_CATALOG];
-        if repeats_rows {
-            statements.push(INSERT_AGAIN);
+        if resends_lost_rows {
+            statements.push(INSERT_IF_MISSING);
         }
         let client = PostgresClient::new(context, SESSION, &PostgresSettings::default(), statements)
             .ok_or(Error::NoLink(Endpoint::Postgres))?;
         let spec = session::SessionConfig {
             endpoint: Endpoint::Postgres,
             name: SESSION.to_owned(),
-            limit: store_timeout,
+            timeout: store_timeout,
             settings: Default::default(),
             on_lost: Box::new(|| {}),
         };
         let (session, opened) = SessionHandle::start(context.clone(), client, spec);
         // Use a generous timeout, because no strategy waits for this session.
         let timeout = session::long_timeout(setup, Duration::from_secs(2));
-        let commands = Rc::new(Cell::new(FIRST_COMMAND));
-        Ok((AuditWriter { context: context.clone(), session, commands, timeout, repeats_rows }, opened))
+        let next_command_id = Rc::new(Cell::new(FIRST_COMMAND_ID));
+        Ok((AuditWriter { context: context.clone(), session, next_command_id, timeout, resends_lost_rows }, opened))
     }
 
     /// Records the outcome of an attempt.
@@ -92,7 +92,7 @@ impl AuditWriter {
         outcome: Outcome,
         epoch: Option<u64>,
     ) {
-        let command = CommandId(self.commands.replace(self.commands.get() + 1));
+        let command = CommandId(self.next_command_id.replace(self.next_command_id.get() + 1));
         let params = vec![
             Param::Text(attempt.to_string()),
             Param::Text(slot.schedule.clone()),
@@ -129,8 +129,8 @@ impl AuditWriter {
         };
         let audit = self.clone();
         self.call(INSERT, params.clone(), move |reply| {
-            if audit.repeats_rows && reply == Reply::Unknown {
-                audit.call(INSERT_AGAIN, params, log_answer);
+            if audit.resends_lost_rows && reply == Reply::Unknown {
+                audit.call(INSERT_IF_MISSING, params, log_answer);
             } else {
                 log_answer(reply);
             }
@@ -139,9 +139,9 @@ impl AuditWriter {
 
     /// Loads the schedules from Postgres. Fails if the reply is missing or malformed.
     pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, CatalogReadError> {
-        let (answer, answered) = oneshot::channel();
-        self.call(READ_CATALOG, Vec::new(), move |reply| drop(answer.send(reply)));
-        match answered.await {
+        let (sender, receiver) = oneshot::channel();
+        self.call(READ_CATALOG, Vec::new(), move |reply| drop(sender.send(reply)));
+        match receiver.await {
             Ok(Reply::Rows { row, .. }) => match row.first() {
                 Some(Param::Text(json)) => serde_json::from_str(json).map_err(CatalogReadError::Json),
                 _ => Err(CatalogReadError::Format),
@@ -157,13 +157,13 @@ impl AuditWriter {
         _ = self.catalog().await;
     }
 
-    fn call(&self, text: &'static str, params: Vec<Param>, answered: impl FnOnce(Reply) + 'static) {
+    fn call(&self, text: &'static str, params: Vec<Param>, on_reply: impl FnOnce(Reply) + 'static) {
         let session = self.session.clone();
         self.session.call(PostgresCall { text, params }, Instant::now() + self.timeout, move |reply| {
             if reply == Reply::Unknown {
                 session.discard();
             }
-            answered(reply);
+            on_reply(reply);
         });
     }
 }

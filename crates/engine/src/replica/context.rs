@@ -1,5 +1,7 @@
 //! What all parts of a replica share: its name, event writer, clocks, random numbers and the ports of its links. All
 //! random numbers of a replica come from here, from one seeded source.
+//!
+//! Strategies read the *lease clock*: the machine's monotonic clock plus all the time that the run has skipped.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -30,17 +32,17 @@ pub(super) struct ReplicaContext {
     redis: RedisLogin,
     pub(super) adapters: crate::protocol::adapter::Adapters,
     /// Ensures that only one Postgres connection is opened at a time, so that the caller can identify the new socket.
-    pub(super) connecting: Mutex<()>,
+    pub(super) postgres_connect_lock: Mutex<()>,
     /// Notified when the strategies' open commands are to time out.
-    pub(super) time_out: Notify,
+    pub(super) timeout_requested: Notify,
     /// Notified when the run has skipped time.
-    pub(super) elapsed: Notify,
+    pub(super) time_skipped: Notify,
     timers: RefCell<Vec<Weak<At>>>,
     events: EventWriter,
     ports: BTreeMap<Endpoint, u16>,
     random: RefCell<StdRng>,
-    attempts: Cell<u32>,
-    shift_ms: Cell<i64>,
+    attempt_count: Cell<u32>,
+    clock_shift_ms: Cell<i64>,
 }
 
 impl ReplicaContext {
@@ -54,7 +56,7 @@ impl ReplicaContext {
         redis: RedisLogin,
         events: EventWriter,
     ) -> ReplicaContext {
-        NAME.get_or_init(|| name.clone());
+        REPLICA_NAME.get_or_init(|| name.clone());
         let mut hasher = DefaultHasher::new();
         (&name, incarnation, seed).hash(&mut hasher);
         let random = RefCell::new(StdRng::seed_from_u64(hasher.finish()));
@@ -64,15 +66,15 @@ impl ReplicaContext {
             postgres,
             redis,
             adapters: Default::default(),
-            connecting: Mutex::new(()),
-            time_out: Notify::new(),
-            elapsed: Notify::new(),
+            postgres_connect_lock: Mutex::new(()),
+            timeout_requested: Notify::new(),
+            time_skipped: Notify::new(),
             timers: RefCell::default(),
             events,
             ports,
             random,
-            attempts: Cell::new(0),
-            shift_ms: Cell::new(0),
+            attempt_count: Cell::new(0),
+            clock_shift_ms: Cell::new(0),
         }
     }
 
@@ -102,7 +104,7 @@ impl ReplicaContext {
     }
 
     /// Includes a timer in the answer to `ControlMessage::Flush`, until the result is dropped.
-    pub(super) fn list_timer(&self, at: At) -> Rc<At> {
+    pub(super) fn register_timer(&self, at: At) -> Rc<At> {
         let timer = Rc::new(at);
         let mut timers = self.timers.borrow_mut();
         timers.retain(|other| other.strong_count() > 0);
@@ -154,8 +156,8 @@ impl ReplicaContext {
     }
 
     pub(super) fn next_attempt(&self) -> AttemptId {
-        let n = self.attempts.get() + 1;
-        self.attempts.set(n);
+        let n = self.attempt_count.get() + 1;
+        self.attempt_count.set(n);
         AttemptId { replica: self.name.clone(), incarnation: self.incarnation, n }
     }
 
@@ -173,25 +175,27 @@ impl ReplicaContext {
     pub(super) fn wall_us(&self) -> i64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         // The fallback is unreachable in practice: an `i64` holds 290,000 years of microseconds.
-        i64::try_from(since.as_micros()).unwrap_or(i64::MAX).saturating_add(self.shift_ms.get().saturating_mul(1000))
+        i64::try_from(since.as_micros())
+            .unwrap_or(i64::MAX)
+            .saturating_add(self.clock_shift_ms.get().saturating_mul(1000))
     }
 
     pub(super) fn emit_clocks(&self) {
-        self.emit(Kind::ClockSet { shift_ms: self.shift_ms.get(), elapsed_ms: elapsed_ms() });
+        self.emit(Kind::ClockSet { shift_ms: self.clock_shift_ms.get(), elapsed_ms: elapsed_ms() });
     }
 
     pub(super) fn clock_shift_ms(&self) -> i64 {
-        self.shift_ms.get()
+        self.clock_shift_ms.get()
     }
 
     /// Sets the offset of the replica's wall clock from the machine's.
     pub(super) fn set_clock_shift(&self, shift_ms: i64) {
-        self.shift_ms.set(shift_ms);
+        self.clock_shift_ms.set(shift_ms);
     }
 }
 
 /// The name of the replica that this process runs.
-static NAME: OnceLock<String> = OnceLock::new();
+static REPLICA_NAME: OnceLock<String> = OnceLock::new();
 
 /// How far the lease clock is ahead of the machine's monotonic clock, in milliseconds. While time is being skipped, this
 /// blocks the thread on purpose.
@@ -208,7 +212,7 @@ pub(super) fn skipped_time() -> SkippedTime {
     loop {
         // A replica runs in the folder of its arena.
         let skipped = SkippedTime::read(Path::new(".")).expect("a replica cannot work without its lease clock");
-        if NAME.get().is_none_or(|name| !skipped.waiting.contains(name)) {
+        if REPLICA_NAME.get().is_none_or(|name| !skipped.waiting.contains(name)) {
             return skipped;
         }
         std::thread::sleep(Duration::from_millis(1));
@@ -235,11 +239,11 @@ pub(super) fn to_machine_us(At(ms): At) -> u64 {
 /// Sleeps until the lease clock reaches `at`. Never completes if `at` is `None`.
 pub(super) async fn sleep_until_lease_time(at: Option<At>) {
     match at {
-        Some(at) => tokio::time::sleep_until(instant(to_machine_us(at))).await,
+        Some(at) => tokio::time::sleep_until(to_instant(to_machine_us(at))).await,
         None => std::future::pending().await,
     }
 }
 
-fn instant(at_us: u64) -> Instant {
+fn to_instant(at_us: u64) -> Instant {
     Instant::now() + Duration::from_micros(at_us.saturating_sub(now_us()))
 }

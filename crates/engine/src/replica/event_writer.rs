@@ -17,7 +17,7 @@ use crate::clock::now_us;
 use crate::output;
 
 /// Pipe writes up to this size (`PIPE_BUF`) are atomic, so a killed replica never leaves half a line.
-const MAX_WRITE: usize = 4096;
+const MAX_ATOMIC_WRITE_BYTES: usize = 4096;
 
 /// How long an event may stay buffered. Events that announce an action are written immediately.
 const MAX_DELAY: Duration = Duration::from_millis(1);
@@ -76,17 +76,17 @@ impl EventWriter {
 
 impl Buffer {
     fn emit_buffered(&mut self, line: &Line) -> std::io::Result<()> {
-        let before = self.lines.len();
+        let previous_length = self.lines.len();
         if self.flush_deadline.is_none() {
             self.flush_deadline = Some(Instant::now() + MAX_DELAY);
         }
         serde_json::to_writer(&mut self.lines, line)?;
         self.lines.push(b'\n');
-        if self.lines.len() <= MAX_WRITE {
+        if self.lines.len() <= MAX_ATOMIC_WRITE_BYTES {
             return Ok(());
         }
-        self.out.write_all(&self.lines[..before])?;
-        self.lines.drain(..before);
+        self.out.write_all(&self.lines[..previous_length])?;
+        self.lines.drain(..previous_length);
         Ok(())
     }
 
@@ -102,8 +102,8 @@ impl Buffer {
 }
 
 /// Exits the process if a write failed. A closed standard output means that the server is gone.
-fn exit_on_error(written: std::io::Result<()>) {
-    if let Err(error) = written {
+fn exit_on_error(result: std::io::Result<()>) {
+    if let Err(error) = result {
         output::error(format_args!("replica: standard output is closed: {error}"));
         std::process::exit(1);
     }
@@ -137,9 +137,9 @@ mod tests {
         assert!(writes.0.borrow().is_empty());
         writer.emit(Kind::ClockSet { shift_ms: 0, elapsed_ms: 0 });
         writer.flush();
-        let written = writes.0.borrow();
-        assert_eq!(written.len(), 1, "{written:?}");
-        let kinds: Vec<_> = written[0].lines().map(|line| line.contains("ready")).collect();
+        let result = writes.0.borrow();
+        assert_eq!(result.len(), 1, "{result:?}");
+        let kinds: Vec<_> = result[0].lines().map(|line| line.contains("ready")).collect();
         assert_eq!(kinds, [true, false]);
     }
 
@@ -164,11 +164,12 @@ mod tests {
             writer.emit_buffered(Kind::Ready);
         }
         writer.flush();
-        let written = writes.0.borrow();
+        let result = writes.0.borrow();
         assert!(
-            written.len() > 1 && written.iter().all(|write| write.len() <= MAX_WRITE && write.ends_with('\n')),
-            "{written:?}"
+            result.len() > 1
+                && result.iter().all(|write| write.len() <= MAX_ATOMIC_WRITE_BYTES && write.ends_with('\n')),
+            "{result:?}"
         );
-        assert_eq!(written.concat().lines().count(), 200);
+        assert_eq!(result.concat().lines().count(), 200);
     }
 }

@@ -19,27 +19,27 @@ pub(super) struct Waiting<O> {
 
 /// The gates of one schedule, and the attempts that wait at them.
 pub(super) struct Gates<O> {
-    closed: Gated,
+    enabled_gates: Gated,
     waiting: Vec<Waiting<O>>,
 }
 
 impl<O> Gates<O> {
-    pub(super) fn new(closed: Gated) -> Gates<O> {
-        Gates { closed, waiting: Vec::new() }
+    pub(super) fn new(enabled_gates: Gated) -> Gates<O> {
+        Gates { enabled_gates, waiting: Vec::new() }
     }
 
     /// Whether the gate `gate` is enabled, so that an attempt must wait there.
     pub(super) fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
-        self.closed.closed_at(gate, retry)
+        self.enabled_gates.closed_at(gate, retry)
     }
 
     pub(super) fn are_enabled(&self) -> bool {
-        self.closed != Gated::No
+        self.enabled_gates != Gated::No
     }
 
     /// Disables all gates permanently, and returns the entries that were waiting at them.
     pub(super) fn open_all(&mut self) -> Vec<Waiting<O>> {
-        self.closed = Gated::No;
+        self.enabled_gates = Gated::No;
         std::mem::take(&mut self.waiting)
     }
 

@@ -23,49 +23,49 @@ enum Signal {
 /// The stack size in bytes. It is small because the thread only waits.
 const STACK_BYTES: usize = 64 * 1024;
 
-/// Starts a handler on a new thread. That thread calls `done` when the work ends.
+/// Starts a handler on a new thread. That thread calls `on_end` when the work ends.
 pub(super) fn start(
     kind: Handler,
     work: Duration,
-    done: impl FnOnce(WorkEnd) + Send + 'static,
+    on_end: impl FnOnce(WorkEnd) + Send + 'static,
 ) -> std::io::Result<RunningHandler> {
     let (signals, receiver) = channel();
     let deadline = Instant::now() + work;
-    let left = move || deadline.saturating_duration_since(Instant::now());
+    let time_left = move || deadline.saturating_duration_since(Instant::now());
     std::thread::Builder::new().name("handler".to_owned()).stack_size(STACK_BYTES).spawn(move || {
         let how = loop {
-            match receiver.recv_timeout(left()) {
+            match receiver.recv_timeout(time_left()) {
                 Err(RecvTimeoutError::Timeout) | Ok(Signal::End) => break WorkEnd::Done,
                 _ if kind == Handler::Cooperative => break WorkEnd::Stopped,
                 Ok(Signal::Stop) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    std::thread::sleep(left());
+                    std::thread::sleep(time_left());
                     break WorkEnd::Done;
                 }
             }
         };
-        done(how);
+        on_end(how);
     })?;
     Ok(RunningHandler { signals })
 }
 
 /// Whether the blocking handler has been told to finish. The thread that it blocks cannot receive a message.
-static IS_TOLD_TO_END: Mutex<bool> = Mutex::new(false);
-static TOLD_TO_END: Condvar = Condvar::new();
+static SHOULD_END_BLOCKING: Mutex<bool> = Mutex::new(false);
+static END_BLOCKING_SIGNAL: Condvar = Condvar::new();
 
 /// Call this before the log says that a blocking handler begins.
 pub(super) fn prepare_blocking() {
-    *IS_TOLD_TO_END.lock() = false;
+    *SHOULD_END_BLOCKING.lock() = false;
 }
 
 /// Blocks this thread for the time of the work, or until [`end_blocking`].
 pub(super) fn block(work: Duration) {
-    TOLD_TO_END.wait_while_for(&mut IS_TOLD_TO_END.lock(), |is_told| !*is_told, work);
+    END_BLOCKING_SIGNAL.wait_while_for(&mut SHOULD_END_BLOCKING.lock(), |should_end| !*should_end, work);
 }
 
 pub(super) fn end_blocking() {
-    *IS_TOLD_TO_END.lock() = true;
-    TOLD_TO_END.notify_all();
+    *SHOULD_END_BLOCKING.lock() = true;
+    END_BLOCKING_SIGNAL.notify_all();
 }
 
 impl RunningHandler {

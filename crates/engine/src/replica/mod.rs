@@ -44,7 +44,7 @@ const EXIT_PANIC: u8 = 101;
 
 /// `aegis replica`: executes control lines until it is told to shut down.
 pub fn main() -> ExitCode {
-    end_on_panic();
+    exit_on_panic();
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -52,8 +52,9 @@ pub fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let (lines, controls) = mpsc::unbounded_channel();
-    let reader = std::thread::Builder::new().name("control".to_owned()).spawn(move || read(&lines));
+    let (control_sender, controls) = mpsc::unbounded_channel();
+    let reader =
+        std::thread::Builder::new().name("control".to_owned()).spawn(move || read_control_messages(&control_sender));
     if let Err(error) = reader {
         output::error(format_args!("replica: cannot start a thread: {error}"));
         return ExitCode::FAILURE;
@@ -68,7 +69,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Installs a panic hook that exits the process, so that other threads do not keep running after a panic.
-fn end_on_panic() {
+fn exit_on_panic() {
     let hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         hook(panic);
@@ -78,7 +79,7 @@ fn end_on_panic() {
 
 /// Reads control messages from standard input, and exits the process at EOF. Runs on its own thread, so that EOF is
 /// noticed even while the replica's event loop is blocked.
-fn read(lines: &mpsc::UnboundedSender<ControlMessage>) {
+fn read_control_messages(control_sender: &mpsc::UnboundedSender<ControlMessage>) {
     for line in std::io::stdin().lock().lines() {
         let control = line
             .map_err(|error| error.to_string())
@@ -88,7 +89,7 @@ fn read(lines: &mpsc::UnboundedSender<ControlMessage>) {
         }
         match control {
             // Ignore a send error, which happens only if the process is about to exit.
-            Ok(control) => drop(lines.send(control)),
+            Ok(control) => drop(control_sender.send(control)),
             Err(error) => {
                 output::error(format_args!("replica: invalid control message on standard input: {error}"));
                 std::process::exit(i32::from(EXIT_USAGE));

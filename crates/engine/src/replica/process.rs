@@ -36,12 +36,12 @@ pub(super) enum Error {
 }
 
 /// The timeout for releasing all locks at shutdown.
-const END_LIMIT: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum interval between checks of the wall clock. Polling is needed, because the replica is not notified of
 /// clock changes or system sleep.
 const MAX_SLEEP: Duration = Duration::from_secs(1);
 /// Minimum pause between attempts to read the catalog.
-const PAUSE_MS: u64 = 50;
+const CATALOG_RETRY_DELAY_MS: u64 = 50;
 
 type Controls = mpsc::UnboundedReceiver<ControlMessage>;
 
@@ -57,32 +57,32 @@ pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
     context.adapters = *adapters;
     let context = Rc::new(context);
     context.set_clock_shift(setup.replica.get(&context.name).and_then(|own| own.clock_shift_ms).unwrap_or_default());
-    let scripted_ms = setup.start_time.as_deref().and_then(|time| parse_time(time).ok());
-    let timers = Timers::new(&setup, &context.name, wall_ms(&context, scripted_ms));
+    let simulated_time_ms = setup.start_time.as_deref().and_then(|time| parse_time(time).ok());
+    let timers = Timers::new(&setup, &context.name, wall_ms(&context, simulated_time_ms));
     let (audit, opened) = AuditWriter::open(&context, &setup)?;
-    let (read, catalogs) = mpsc::unbounded_channel();
-    let (ready, all_open) = mpsc::unbounded_channel();
+    let (catalog_sender, catalogs) = mpsc::unbounded_channel();
+    let (ready_sender, ready_receiver) = mpsc::unbounded_channel();
     let process = ReplicaLoop {
         context,
         setup: Rc::from(setup),
         audit,
         timers,
-        scripted_ms,
+        simulated_time_ms,
         catalog: Vec::new(),
         drivers: BTreeMap::new(),
         retired: Vec::new(),
         pending_controls: Vec::new(),
         has_catalog: false,
-        openings: vec![OpeningSession { first: opened, limit: None }],
-        read,
-        ready,
+        openings: vec![OpeningSession { opened, timeout: None }],
+        catalog_sender,
+        ready_sender,
     };
-    process.run(controls, catalogs, all_open).await
+    process.run(controls, catalogs, ready_receiver).await
 }
 
 /// The time that the replica's timers follow.
-fn wall_ms(context: &ReplicaContext, scripted_ms: Option<i64>) -> i64 {
-    scripted_ms.map_or_else(|| context.wall_us() / 1000, |ms| ms + context.clock_shift_ms())
+fn wall_ms(context: &ReplicaContext, simulated_time_ms: Option<i64>) -> i64 {
+    simulated_time_ms.map_or_else(|| context.wall_us() / 1000, |ms| ms + context.clock_shift_ms())
 }
 
 struct ReplicaLoop {
@@ -91,7 +91,7 @@ struct ReplicaLoop {
     audit: AuditWriter,
     timers: Timers,
     /// The simulated time that the scenario has set. `None` if timers follow the real clock.
-    scripted_ms: Option<i64>,
+    simulated_time_ms: Option<i64>,
     catalog: Vec<Schedule>,
     drivers: BTreeMap<String, DriverHandle>,
     /// The drivers that have been replaced, each with the name of its schedule. Each ends after its current attempt.
@@ -101,8 +101,8 @@ struct ReplicaLoop {
     has_catalog: bool,
     /// Sessions that must be open before the replica reports that it is ready.
     openings: Vec<OpeningSession>,
-    read: mpsc::UnboundedSender<Vec<Schedule>>,
-    ready: mpsc::UnboundedSender<()>,
+    catalog_sender: mpsc::UnboundedSender<Vec<Schedule>>,
+    ready_sender: mpsc::UnboundedSender<()>,
 }
 
 impl ReplicaLoop {
@@ -110,11 +110,11 @@ impl ReplicaLoop {
         mut self,
         mut controls: Controls,
         mut catalogs: mpsc::UnboundedReceiver<Vec<Schedule>>,
-        mut all_open: mpsc::UnboundedReceiver<()>,
+        mut ready_receiver: mpsc::UnboundedReceiver<()>,
     ) -> Result<(), Error> {
         self.read_catalog();
         loop {
-            let next = self.timers.next_ms().filter(|_| self.setup.cron && self.scripted_ms.is_none());
+            let next = self.timers.next_ms().filter(|_| self.setup.cron && self.simulated_time_ms.is_none());
             tokio::select! {
                 biased;
                 control = controls.recv() => match control {
@@ -123,16 +123,16 @@ impl ReplicaLoop {
                     Some(ControlMessage::Drain) => return self.drain().await,
                     Some(ControlMessage::Flush) => {
                         self.send_to_all(|| DriverMessage::ReadMarks);
-                        tokio::task::spawn_local(flush(self.context.clone()));
+                        tokio::task::spawn_local(confirm_flush_when_idle(self.context.clone()));
                     }
                     Some(control) if !self.has_catalog => self.pending_controls.push(control),
                     Some(control) => self.handle(control)?,
                 },
                 Some(catalog) = catalogs.recv() => self.bind(&catalog).await?,
-                Some(()) = all_open.recv() => {
+                Some(()) = ready_receiver.recv() => {
                     self.context.emit(Kind::Ready);
                 }
-                () = due(&self.context, next) => {
+                () = sleep_until_wall_time(&self.context, next) => {
                     self.fire_due_slots(self.wall_ms());
                 }
             }
@@ -144,7 +144,7 @@ impl ReplicaLoop {
             ControlMessage::Hello { .. } => return Err(Error::Hello),
             ControlMessage::Fire { slot, lock } => self.fire(slot, Some(lock), DriverMessage::Due),
             ControlMessage::Time { time_ms } => {
-                self.scripted_ms = Some(time_ms);
+                self.simulated_time_ms = Some(time_ms);
                 self.fire_due_slots(self.wall_ms());
                 let context = self.context.clone();
                 tokio::task::spawn_local(async move {
@@ -161,7 +161,7 @@ impl ReplicaLoop {
             ControlMessage::Pass { attempt, gate } => {
                 self.send_to_all(|| DriverMessage::Pass(attempt.clone(), gate.clone()))
             }
-            ControlMessage::Set { setup } => self.set(*setup)?,
+            ControlMessage::Set { setup } => self.apply_setup(*setup)?,
             ControlMessage::Rebind => self.read_catalog(),
             ControlMessage::Call { request, lock, command } => {
                 match self.catalog.first().and_then(|schedule| self.drivers.get(&schedule.name)) {
@@ -177,10 +177,10 @@ impl ReplicaLoop {
                 self.context.emit_clocks();
                 self.fire_due_slots(self.wall_ms());
             }
-            ControlMessage::TimeOut => self.context.time_out.notify_waiters(),
+            ControlMessage::TimeOut => self.context.timeout_requested.notify_waiters(),
             ControlMessage::Elapsed => {
                 self.context.emit_clocks();
-                self.context.elapsed.notify_waiters();
+                self.context.time_skipped.notify_waiters();
                 self.send_to_all(|| DriverMessage::Elapsed);
             }
             // Unreachable, because `run` handles these itself.
@@ -190,12 +190,12 @@ impl ReplicaLoop {
     }
 
     fn wall_ms(&self) -> i64 {
-        wall_ms(&self.context, self.scripted_ms)
+        wall_ms(&self.context, self.simulated_time_ms)
     }
 
     /// Fires the slots that are due and reports those that were missed.
     fn fire_due_slots(&mut self, now_ms: i64) {
-        if !self.setup.cron && self.scripted_ms.is_none() {
+        if !self.setup.cron && self.simulated_time_ms.is_none() {
             return;
         }
         let DueSlots { run, backlog, missed, unlisted } = self.timers.due(now_ms);
@@ -244,20 +244,23 @@ impl ReplicaLoop {
         }
     }
 
-    /// Loads the catalog of schedules in a background task, retrying until it succeeds. Sends the result on the `read`
-    /// channel.
+    /// Loads the catalog of schedules in a background task, retrying until it succeeds. Sends the result on the
+    /// `catalog_sender` channel.
     fn read_catalog(&self) {
-        let (audit, read, context) = (self.audit.clone(), self.read.clone(), self.context.clone());
+        let (audit, catalog_sender, context) = (self.audit.clone(), self.catalog_sender.clone(), self.context.clone());
         tokio::task::spawn_local(async move {
             let catalog = loop {
                 match audit.catalog().await {
                     Ok(catalog) => break catalog,
                     Err(error) => tracing::warn!("cannot read the schedules from Postgres, retrying: {error}"),
                 }
-                sleep(Duration::from_millis(PAUSE_MS + u64::from(context.random_jitter()) % PAUSE_MS)).await;
+                sleep(Duration::from_millis(
+                    CATALOG_RETRY_DELAY_MS + u64::from(context.random_jitter()) % CATALOG_RETRY_DELAY_MS,
+                ))
+                .await;
             };
             // Sending fails only when the process is ending.
-            let _ = read.send(catalog);
+            let _ = catalog_sender.send(catalog);
         });
     }
 
@@ -279,16 +282,16 @@ impl ReplicaLoop {
                 driver.send(DriverMessage::ClearBacklog);
             }
         }
-        let gone: Vec<String> =
+        let removed_schedules: Vec<String> =
             self.drivers.keys().filter(|name| !catalog.iter().any(|row| row.name == **name)).cloned().collect();
-        for name in gone {
+        for name in removed_schedules {
             if let Some(driver) = self.drivers.remove(&name) {
                 self.retire(name, driver);
             }
         }
         for Schedule { name, .. } in catalog {
             if !self.drivers.contains_key(name) {
-                let mut driver = self.driver(name)?;
+                let mut driver = self.start_driver(name)?;
                 self.openings.append(&mut driver.openings);
                 self.drivers.insert(name.clone(), driver);
             }
@@ -304,21 +307,21 @@ impl ReplicaLoop {
 
     /// Reports that the replica is ready as soon as all new sessions are open.
     fn report_ready_when_open(&mut self) {
-        let (openings, ready) = (std::mem::take(&mut self.openings), self.ready.clone());
+        let (openings, ready_sender) = (std::mem::take(&mut self.openings), self.ready_sender.clone());
         tokio::task::spawn_local(async move {
             let began = Instant::now();
-            for OpeningSession { first, limit } in openings {
+            for OpeningSession { opened, timeout } in openings {
                 // An error means that the session was closed in the meantime, so there is nothing to wait for.
-                match limit {
-                    Some(limit) => drop(timeout_at(began + limit, first).await),
-                    None => drop(first.await),
+                match timeout {
+                    Some(timeout) => drop(timeout_at(began + timeout, opened).await),
+                    None => drop(opened.await),
                 }
             }
-            let _ = ready.send(());
+            let _ = ready_sender.send(());
         });
     }
 
-    fn driver(&self, schedule: &str) -> Result<DriverHandle, Error> {
+    fn start_driver(&self, schedule: &str) -> Result<DriverHandle, Error> {
         let spec = DriverSpec {
             context: self.context.clone(),
             schedule: schedule.to_owned(),
@@ -336,21 +339,21 @@ impl ReplicaLoop {
 
     /// Applies a new set-up, and emits `Ready` once the new sessions are open. Replaces all drivers, unless only timer
     /// settings have changed.
-    fn set(&mut self, setup: Setup) -> Result<(), Error> {
-        let before = std::mem::replace(&mut self.setup, Rc::new(setup));
-        if self.setup.cron && !before.cron {
+    fn apply_setup(&mut self, setup: Setup) -> Result<(), Error> {
+        let old_setup = std::mem::replace(&mut self.setup, Rc::new(setup));
+        if self.setup.cron && !old_setup.cron {
             self.timers.reset(self.wall_ms());
         }
-        let timers_only = Setup {
-            cron: before.cron,
-            every_s: before.every_s,
-            schedules: before.schedules.clone(),
-            start_time: before.start_time.clone(),
+        let with_old_timer_settings = Setup {
+            cron: old_setup.cron,
+            every_s: old_setup.every_s,
+            schedules: old_setup.schedules.clone(),
+            start_time: old_setup.start_time.clone(),
             ..(*self.setup).clone()
         };
-        let unchanged = timers_only == *before;
-        for schedule in self.drivers.keys().filter(|_| !unchanged).cloned().collect::<Vec<_>>() {
-            let mut driver = self.driver(&schedule)?;
+        let keeps_drivers = with_old_timer_settings == *old_setup;
+        for schedule in self.drivers.keys().filter(|_| !keeps_drivers).cloned().collect::<Vec<_>>() {
+            let mut driver = self.start_driver(&schedule)?;
             self.openings.append(&mut driver.openings);
             if let Some(old) = self.drivers.insert(schedule.clone(), driver) {
                 self.retire(schedule, old);
@@ -360,7 +363,7 @@ impl ReplicaLoop {
         Ok(())
     }
 
-    /// Tells every driver to release its locks, and waits up to `END_LIMIT` for the drivers to stop.
+    /// Tells every driver to release its locks, and waits up to `SHUTDOWN_TIMEOUT` for the drivers to stop.
     async fn shut_down(mut self) -> Result<(), Error> {
         let ended = async {
             self.end_drivers(|| DriverMessage::Shutdown).await;
@@ -368,7 +371,7 @@ impl ReplicaLoop {
                 self.audit.flush().await;
             }
         };
-        if timeout(END_LIMIT, ended).await.is_err() {
+        if timeout(SHUTDOWN_TIMEOUT, ended).await.is_err() {
             tracing::warn!("{}: some locks may not have been released before the replica shut down", self.context.name);
         }
         Ok(())
@@ -377,15 +380,15 @@ impl ReplicaLoop {
     /// Lets every driver finish its attempt. There is no time limit here, because the server enforces the grace period.
     async fn drain(mut self) -> Result<(), Error> {
         self.end_drivers(|| DriverMessage::Drain).await;
-        if timeout(END_LIMIT, self.audit.flush()).await.is_err() {
+        if timeout(SHUTDOWN_TIMEOUT, self.audit.flush()).await.is_err() {
             tracing::warn!("{}: the last outcomes may be missing from the audit table", self.context.name);
         }
         Ok(())
     }
 
     /// Sends every driver its last message, and waits until all have ended.
-    async fn end_drivers(&mut self, last: impl Fn() -> DriverMessage) {
-        self.send_to_all(last);
+    async fn end_drivers(&mut self, last_message: impl Fn() -> DriverMessage) {
+        self.send_to_all(last_message);
         let retired = self.retired.iter_mut().map(|(_, driver)| driver);
         for driver in self.drivers.values_mut().chain(retired) {
             let _ = (&mut driver.task).await;
@@ -393,7 +396,7 @@ impl ReplicaLoop {
     }
 }
 
-async fn flush(context: Rc<ReplicaContext>) {
+async fn confirm_flush_when_idle(context: Rc<ReplicaContext>) {
     // A timer that has just become due fires with the runtime's next millisecond, and may set another.
     for _ in 0..2 {
         yield_to_ready_tasks().await;
@@ -405,7 +408,7 @@ async fn flush(context: Rc<ReplicaContext>) {
 
 /// Sleeps until the replica's wall clock reaches `at_ms`, but no longer than [`MAX_SLEEP`]. Never completes if `at_ms`
 /// is `None`.
-async fn due(context: &ReplicaContext, at_ms: Option<i64>) {
+async fn sleep_until_wall_time(context: &ReplicaContext, at_ms: Option<i64>) {
     match at_ms {
         Some(at_ms) => {
             let left_us = at_ms.saturating_mul(1000).saturating_sub(context.wall_us());

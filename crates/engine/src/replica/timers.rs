@@ -15,13 +15,13 @@ use scenario::cron::timetable::Timetable;
 const ON_TIME_MS: i64 = 1000;
 
 /// The maximum number of a schedule's late slots that run one after the other.
-const MAX_CAUGHT_UP: usize = 101;
+const MAX_CATCH_UP_SLOTS: usize = 101;
 /// The maximum number of missed slots to log at once, because a clock jump can make a year of slots overdue. The
-/// schedules that are overdue share it, but each may log `MIN_LISTED`.
-const MAX_LISTED: usize = 1000;
-const MIN_LISTED: usize = 100;
+/// schedules that are overdue share it, but each may log `MIN_LOGGED_MISSES`.
+const MAX_LOGGED_MISSES: usize = 1000;
+const MIN_LOGGED_MISSES: usize = 100;
 /// Number of fired slots that are remembered per schedule, so that a clock that is set back does not run them again.
-const MAX_REMEMBERED: usize = 10_000;
+const MAX_REMEMBERED_SLOTS: usize = 10_000;
 
 #[derive(Default)]
 pub(super) struct Timers {
@@ -32,7 +32,7 @@ pub(super) struct Timers {
     last_ms: i64,
     /// The time from which intervals are counted, in milliseconds since the Unix epoch. Set only in the deliberately
     /// broken variant `binder/process-start`.
-    counts_from_ms: Option<i64>,
+    interval_origin_ms: Option<i64>,
     /// Set only for the broken variant `binder/local-time`: timers fire whenever the local time matches, even twice
     /// when daylight saving time ends.
     ignores_clock_changes: bool,
@@ -78,8 +78,8 @@ impl BoundSchedule {
         let misfire = schedule.misfire;
         let grace_ms =
             schedule.misfire_grace_ms.map(u64::cast_signed).or((misfire == Misfire::Skip).then_some(ON_TIME_MS));
-        let before = timers.counts_from_ms.and_then(|from_ms| Some(from_ms - timetable.at_or_before(from_ms)?));
-        let (schedule, shift_ms) = (schedule.name.clone(), before.unwrap_or_default());
+        let offset_ms = timers.interval_origin_ms.and_then(|from_ms| Some(from_ms - timetable.at_or_before(from_ms)?));
+        let (schedule, shift_ms) = (schedule.name.clone(), offset_ms.unwrap_or_default());
         Ok(BoundSchedule { schedule, timetable, misfire, grace_ms, shift_ms, next_ms: None })
     }
 
@@ -96,7 +96,7 @@ impl BoundSchedule {
     }
 
     /// The fire times after `after_ms` and up to `now_ms` that have not fired yet.
-    fn between(&self, after_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> impl Iterator<Item = i64> {
+    fn unfired_between(&self, after_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> impl Iterator<Item = i64> {
         let times = successors(self.after(after_ms), |ms| self.after(*ms));
         times.take_while(move |ms| *ms <= now_ms).filter(|ms| !fired.contains(ms))
     }
@@ -104,7 +104,7 @@ impl BoundSchedule {
     /// The fire times from `oldest_ms` to `now_ms` that the misfire rule runs, in ascending order.
     fn misfires_to_run(&self, oldest_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> Vec<i64> {
         let too_old_ms = self.grace_ms.map_or(i64::MIN, |grace_ms| now_ms - grace_ms).max(oldest_ms - 1);
-        let in_grace = self.between(too_old_ms, now_ms, fired);
+        let in_grace = self.unfired_between(too_old_ms, now_ms, fired);
         match self.misfire {
             Misfire::First => in_grace.take(1).collect(),
             Misfire::Latest => {
@@ -112,9 +112,9 @@ impl BoundSchedule {
                 latest_ms.into_iter().filter(|ms| *ms > too_old_ms && !fired.contains(ms)).collect()
             }
             Misfire::All | Misfire::Skip => {
-                let mut times: Vec<i64> = in_grace.take(MAX_CAUGHT_UP).collect();
+                let mut times: Vec<i64> = in_grace.take(MAX_CATCH_UP_SLOTS).collect();
                 let last_ms = times.last().copied().unwrap_or(too_old_ms);
-                times.extend(self.between(last_ms.max(now_ms - ON_TIME_MS), now_ms, fired));
+                times.extend(self.unfired_between(last_ms.max(now_ms - ON_TIME_MS), now_ms, fired));
                 times
             }
         }
@@ -128,7 +128,7 @@ impl BoundSchedule {
 impl Timers {
     pub(super) fn new(setup: &Setup, replica: &str, started_ms: i64) -> Timers {
         Timers {
-            counts_from_ms: setup.has_broken(PROCESS_START).then_some(started_ms),
+            interval_origin_ms: setup.has_broken(PROCESS_START).then_some(started_ms),
             ignores_clock_changes: setup.has_broken(LOCAL_TIME),
             forgets_slots: setup.has_broken(NO_MEMORY),
             zone_rules: setup.replica.get(replica).map(|own| own.zone_rules.clone()).unwrap_or_default(),
@@ -148,7 +148,7 @@ impl Timers {
         let (mut bound, mut problems) = (Vec::new(), Vec::new());
         for schedule in catalog.iter().filter(|schedule| !schedule.paused) {
             match BoundSchedule::new(schedule, self) {
-                Ok(one) => bound.push(one),
+                Ok(timer) => bound.push(timer),
                 Err(error) => problems.push(format!("schedule {}: {error}", schedule.name)),
             }
         }
@@ -179,24 +179,24 @@ impl Timers {
         self.last_ms = now_ms;
         let mut due = DueSlots::default();
         let overdue = self.bound.iter().filter(|bound| bound.next_ms.is_some_and(|ms| ms <= now_ms)).count();
-        let max_listed = (MAX_LISTED / overdue.max(1)).max(MIN_LISTED);
+        let max_listed = (MAX_LOGGED_MISSES / overdue.max(1)).max(MIN_LOGGED_MISSES);
         for bound in &mut self.bound {
             let Some(oldest_ms) = bound.next_ms.filter(|ms| *ms <= now_ms) else { continue };
             let fired = self.fired.entry(bound.schedule.clone()).or_default();
-            let chosen = bound.misfires_to_run(oldest_ms, now_ms, fired);
-            let others = bound.between(oldest_ms - 1, now_ms, fired).filter(|ms| !chosen.contains(ms));
+            let to_run = bound.misfires_to_run(oldest_ms, now_ms, fired);
+            let others = bound.unfired_between(oldest_ms - 1, now_ms, fired).filter(|ms| !to_run.contains(ms));
             let mut missed: Vec<Slot> = others.take(max_listed + 1).map(|ms| bound.slot(ms)).collect();
             due.unlisted.extend(missed.drain(max_listed.min(missed.len())..));
             due.missed.append(&mut missed);
 
-            let is_late = chosen.first().is_some_and(|ms| now_ms - ms >= ON_TIME_MS);
+            let is_late = to_run.first().is_some_and(|ms| now_ms - ms >= ON_TIME_MS);
             let is_catching_up = is_late && matches!(bound.misfire, Misfire::All | Misfire::Skip);
-            if is_catching_up { &mut due.backlog } else { &mut due.run }
-                .extend(chosen.iter().map(|ms| bound.slot(*ms)));
+            let destination = if is_catching_up { &mut due.backlog } else { &mut due.run };
+            destination.extend(to_run.iter().map(|ms| bound.slot(*ms)));
             if !self.forgets_slots {
-                fired.extend(chosen);
+                fired.extend(to_run);
             }
-            while fired.len() > MAX_REMEMBERED {
+            while fired.len() > MAX_REMEMBERED_SLOTS {
                 fired.pop_first();
             }
             bound.set(now_ms, Some(fired));
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn process_start_variant_gives_each_process_its_own_slots() {
         let [one, other] = [NOW + 1_200, NOW + 1_201].map(|started| {
-            let mut timers = Timers { counts_from_ms: Some(started), ..Timers::default() };
+            let mut timers = Timers { interval_origin_ms: Some(started), ..Timers::default() };
             timers.bind(&[schedule("s", "*/5 * * * * *", "UTC")], started + 300);
             let first = timers.next_ms().unwrap();
             timers.due(first + 10);
@@ -299,8 +299,8 @@ mod tests {
         let mut timers = bound("* * * * * *", "UTC", NOW);
         let now_ms = NOW + 365 * 86_400_000;
         let due = timers.due(now_ms);
-        assert_eq!((seconds(&due.run), due.missed.len()), (vec![1], MAX_LISTED));
-        assert_eq!(seconds(&due.unlisted), [MAX_LISTED as i64 + 2]);
+        assert_eq!((seconds(&due.run), due.missed.len()), (vec![1], MAX_LOGGED_MISSES));
+        assert_eq!(seconds(&due.unlisted), [MAX_LOGGED_MISSES as i64 + 2]);
         assert_eq!(timers.next_ms(), Some(now_ms + 1_000));
     }
 
@@ -330,7 +330,7 @@ mod tests {
     fn latest_runs_the_newest_slot_however_many_were_missed() {
         assert_eq!(after_downtime(Misfire::Latest, None, 5), (vec![5], 0));
         assert_eq!(after_downtime(Misfire::Latest, None, 23), (vec![20], 3));
-        assert_eq!(after_downtime(Misfire::Latest, None, 86_403), (vec![86_400], MAX_LISTED));
+        assert_eq!(after_downtime(Misfire::Latest, None, 86_403), (vec![86_400], MAX_LOGGED_MISSES));
     }
 
     #[test]
@@ -347,7 +347,7 @@ mod tests {
     #[test]
     fn slots_beyond_a_full_backlog_are_counted_as_missed() {
         let (run, missed) = after_downtime(Misfire::All, None, 750);
-        assert_eq!((run.len(), run.last(), missed), (MAX_CAUGHT_UP + 1, Some(&750), 149 - MAX_CAUGHT_UP));
+        assert_eq!((run.len(), run.last(), missed), (MAX_CATCH_UP_SLOTS + 1, Some(&750), 149 - MAX_CATCH_UP_SLOTS));
     }
 
     #[test]

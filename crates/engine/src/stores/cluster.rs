@@ -11,7 +11,7 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::io::AsyncWriteExt;
 
 use super::programs::PostgresPrograms;
-use super::{START_LIMIT, StoreStartError, at, environment, log_file, log_tail, private_folder, scram};
+use super::{START_LIMIT, StoreStartError, environment, log_file, log_tail, private_folder, scram, with_path};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
@@ -30,12 +30,11 @@ pub const LAB_LOGINS: &str = "local all aegis_replica,aegis_reader,aegis_adapter
 local all all scram-sha-256
 local replication aegis scram-sha-256";
 
-/// The first Postgres version that starts worker processes for I/O.
-const IO_WORKERS: (u32, u32) = (18, 0);
+const FIRST_VERSION_WITH_IO_WORKERS: (u32, u32) = (18, 0);
 
-const INITDB_LIMIT: Duration = Duration::from_secs(60);
+const TOOL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time limit for an immediate shutdown.
-const QUIT_LIMIT: Duration = Duration::from_secs(5);
+const QUIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to poll Postgres for readiness during start-up.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
@@ -80,12 +79,12 @@ impl Cluster {
     pub async fn init(&self, launcher: &PostgresLauncher, settings: &str, logins: &str) -> Result<(), StoreStartError> {
         let folder = self.data.parent().unwrap_or(&self.data);
         private_folder(&self.data, launcher.user.as_ref())?;
-        let password = folder.join("initdb.password");
-        write_private(&password, &scram::verifier(&self.password), launcher.user.as_ref())?;
+        let password_file = folder.join("initdb.password");
+        write_private(&password_file, &scram::verifier(&self.password), launcher.user.as_ref())?;
         let args = [
             format!("--pgdata={}", self.data.display()),
             format!("--username={SUPERUSER}"),
-            format!("--pwfile={}", password.display()),
+            format!("--pwfile={}", password_file.display()),
             "--auth=scram-sha-256".to_owned(),
             "--encoding=UTF8".to_owned(),
             "--locale=C".to_owned(),
@@ -105,9 +104,9 @@ impl Cluster {
                 errors: log_file(&self.log)?,
             })
             .await?;
-        let finished = self.finished("initdb", &spawned.process).await;
-        at(&password, fs::remove_file(&password))?;
-        finished?;
+        let result = self.wait_for_success("initdb", &spawned.process).await;
+        with_path(&password_file, fs::remove_file(&password_file))?;
+        result?;
         let hba = format!(
             "# Who may log in, and how. Sockets only.\n\
              {logins}\n\
@@ -141,13 +140,13 @@ impl Cluster {
             errors: log_file(&self.log)?,
         };
         let process = launcher.warden.spawn(spawn).await?.process;
-        self.finished(PROGRAM, &process).await
+        self.wait_for_success(PROGRAM, &process).await
     }
 
     /// Makes `password` the superuser's password. This uses the single-user mode of Postgres, which asks for no login,
     /// so the cluster must not be running.
     pub async fn set_password(&self, launcher: &PostgresLauncher) -> Result<(), StoreStartError> {
-        const WHAT: &str = "Postgres in single-user mode";
+        const PROGRAM: &str = "Postgres in single-user mode";
         let data = self.data.display().to_string();
         let spawn = Spawn {
             program: launcher.postgres.postgres.path.clone(),
@@ -166,17 +165,17 @@ impl Cluster {
             // This fails only if Postgres has exited, which is reported below with its log.
             _ = input.write_all(statement.as_bytes()).await;
         }
-        self.finished(WHAT, &spawned.process).await
+        self.wait_for_success(PROGRAM, &spawned.process).await
     }
 
     /// Waits until a tool that works on the cluster has ended with success.
-    async fn finished(&self, what: &str, process: &Process) -> Result<(), StoreStartError> {
-        match tokio::time::timeout(INITDB_LIMIT, process.exited()).await {
+    async fn wait_for_success(&self, what: &str, process: &Process) -> Result<(), StoreStartError> {
+        match tokio::time::timeout(TOOL_TIMEOUT, process.exited()).await {
             Ok(exit) if exit.success() => Ok(()),
-            Ok(exit) => Err(self.died(what, exit.to_string())),
+            Ok(exit) => Err(self.died_error(what, exit.to_string())),
             Err(_) => {
                 process.kill().await?;
-                Err(self.silent(what, INITDB_LIMIT))
+                Err(self.timeout_error(what, TOOL_TIMEOUT))
             }
         }
     }
@@ -186,7 +185,7 @@ impl Cluster {
     pub fn remove_stale_lock_files(&self) -> Result<(), StoreStartError> {
         for file in [self.data.join("postmaster.pid"), self.sockets.join(format!(".s.PGSQL.{PORT}.lock"))] {
             if file.exists() {
-                at(&file, fs::remove_file(&file))?;
+                with_path(&file, fs::remove_file(&file))?;
             }
         }
         Ok(())
@@ -201,7 +200,7 @@ impl Cluster {
         // Disable background processes that the lab does not need. Pass these settings as command-line arguments,
         // because the configuration file of an existing control plane cluster is never updated.
         args.push("--max_logical_replication_workers=0".to_owned());
-        if launcher.postgres.postgres.version >= IO_WORKERS {
+        if launcher.postgres.postgres.version >= FIRST_VERSION_WITH_IO_WORKERS {
             args.push("--io_method=sync".to_owned());
         }
         let spawned = launcher
@@ -218,27 +217,27 @@ impl Cluster {
             })
             .await?;
         let process = spawned.process;
-        let until = Instant::now() + START_LIMIT;
+        let deadline = Instant::now() + START_LIMIT;
         loop {
             if is_ready(&pid_file, process.pid()) {
                 return Ok(process);
             }
             if let Some(exit) = process.exit() {
-                return Err(self.died("Postgres", exit.to_string()));
+                return Err(self.died_error("Postgres", exit.to_string()));
             }
-            if Instant::now() > until {
+            if Instant::now() > deadline {
                 process.kill().await?;
-                return Err(self.silent("Postgres", START_LIMIT));
+                return Err(self.timeout_error("Postgres", START_LIMIT));
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
     }
 
-    fn died(&self, what: &str, exit: String) -> StoreStartError {
+    fn died_error(&self, what: &str, exit: String) -> StoreStartError {
         StoreStartError::Died { what: what.to_owned(), exit, log: log_tail(&self.log) }
     }
 
-    fn silent(&self, what: &str, limit: Duration) -> StoreStartError {
+    fn timeout_error(&self, what: &str, limit: Duration) -> StoreStartError {
         StoreStartError::Silent { what: what.to_owned(), limit, log: log_tail(&self.log) }
     }
 }
@@ -253,7 +252,7 @@ fn is_ready(pid_file: &Path, pid: u32) -> bool {
 
 /// Shuts Postgres down immediately, without writing anything. Unlike a kill, this releases its shared memory.
 pub async fn quit(process: &Process) -> Result<(), StoreStartError> {
-    process.end(Signal::SIGQUIT, QUIT_LIMIT).await?;
+    process.end(Signal::SIGQUIT, QUIT_TIMEOUT).await?;
     Ok(())
 }
 
@@ -267,9 +266,9 @@ pub(crate) fn write_private(path: &Path, text: &str, user: Option<&User>) -> Res
     use std::io::Write;
     use std::os::unix::fs::{OpenOptionsExt, chown};
     let opened = fs::File::options().create(true).truncate(true).write(true).mode(0o600).open(path);
-    at(path, opened.and_then(|mut file| file.write_all(text.as_bytes())))?;
+    with_path(path, opened.and_then(|mut file| file.write_all(text.as_bytes())))?;
     if let Some(user) = user {
-        at(path, chown(path, Some(user.uid), Some(user.gid)))?;
+        with_path(path, chown(path, Some(user.uid), Some(user.gid)))?;
     }
     Ok(())
 }

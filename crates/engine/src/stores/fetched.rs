@@ -6,7 +6,7 @@ use std::{env, fs, io};
 /// The folders of `PATH`, and after them those of the fetched programs.
 pub fn search_path() -> Vec<PathBuf> {
     let mut path: Vec<PathBuf> = env::var_os("PATH").iter().flat_map(env::split_paths).collect();
-    let Some(Ok(packages)) = folder().map(fs::read_dir) else { return path };
+    let Some(Ok(packages)) = cache_folder().map(fs::read_dir) else { return path };
     let mut fetched: Vec<PathBuf> = packages.flatten().map(|package| package.path().join("bin")).collect();
     fetched.retain(|folder| folder.is_dir() && !path.contains(folder));
     fetched.sort();
@@ -14,22 +14,22 @@ pub fn search_path() -> Vec<PathBuf> {
     path
 }
 
-fn folder() -> Option<PathBuf> {
-    if let Some(chosen) = path_in("AEGIS_PROGRAMS") {
+fn cache_folder() -> Option<PathBuf> {
+    if let Some(chosen) = path_from_env("AEGIS_PROGRAMS") {
         return Some(chosen);
     }
     if nix::unistd::geteuid().is_root() {
         // The stores then run as another user, who cannot enter root's home.
         return Some(PathBuf::from("/var/cache/aegis/programs"));
     }
-    match path_in("XDG_CACHE_HOME") {
+    match path_from_env("XDG_CACHE_HOME") {
         Some(cache) => Some(cache.join("aegis/programs")),
-        None => Some(path_in("HOME")?.join(".cache/aegis/programs")),
+        None => Some(path_from_env("HOME")?.join(".cache/aegis/programs")),
     }
 }
 
 /// `None` if the variable is unset or empty.
-fn path_in(variable: &str) -> Option<PathBuf> {
+fn path_from_env(variable: &str) -> Option<PathBuf> {
     std::path::absolute(env::var_os(variable)?).ok()
 }
 

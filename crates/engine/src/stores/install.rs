@@ -6,15 +6,15 @@ const NEWER_POSTGRES: &str = include_str!("install/newer-postgres.txt");
 const NEWER_REDIS: &str = include_str!("install/newer-redis.txt");
 
 /// Debian and Ubuntu releases that ship a Postgres older than 14.
-const OLD_POSTGRES: [&str; 4] = ["buster", "bullseye", "bionic", "focal"];
+const RELEASES_WITH_OLD_POSTGRES: [&str; 4] = ["buster", "bullseye", "bionic", "focal"];
 /// Debian and Ubuntu releases that ship a Redis older than 6.2.
-const OLD_REDIS: [&str; 5] = ["buster", "bullseye", "bionic", "focal", "jammy"];
+const RELEASES_WITH_OLD_REDIS: [&str; 5] = ["buster", "bullseye", "bionic", "focal", "jammy"];
 
 /// Instructions for a machine without Postgres.
 pub(super) fn postgres() -> String {
-    match is_one_of(&release(), &OLD_POSTGRES) {
+    match has_codename(&os_release(), &RELEASES_WITH_OLD_POSTGRES) {
         true => newer_postgres(),
-        false => package("postgresql", "postgresql-server", "postgresql@17"),
+        false => install_instructions("postgresql", "postgresql-server", "postgresql@17"),
     }
 }
 
@@ -23,7 +23,7 @@ pub(super) fn newer_postgres() -> String {
     if cfg!(target_os = "macos") {
         return postgres();
     }
-    newer(&release(), NEWER_POSTGRES, "https://www.postgresql.org/download/")
+    upgrade_instructions(&os_release(), NEWER_POSTGRES, "https://www.postgresql.org/download/")
 }
 
 /// Instructions for a machine without Postgres of this major version.
@@ -31,7 +31,7 @@ pub(super) fn postgres_major(major: u32) -> String {
     if cfg!(target_os = "macos") {
         return format!("Install it: brew install postgresql@{major}.");
     }
-    match is_debian(&release()) {
+    match is_debian(&os_release()) {
         true => format!(
             "Install it: sudo apt-get install postgresql-{major} (if apt-get does not find it, first run: sudo apt-get \
              install postgresql-common && sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh)."
@@ -44,18 +44,18 @@ pub(super) fn postgres_major(major: u32) -> String {
 
 /// Instructions for a machine without Redis.
 pub(super) fn redis() -> String {
-    match is_one_of(&release(), &OLD_REDIS) {
+    match has_codename(&os_release(), &RELEASES_WITH_OLD_REDIS) {
         true => newer_redis(),
-        false => package("redis-server", "redis (or valkey)", "redis"),
+        false => install_instructions("redis-server", "redis (or valkey)", "redis"),
     }
 }
 
 /// Instructions for a machine whose Redis is too old.
 pub(super) fn newer_redis() -> String {
-    newer(&release(), NEWER_REDIS, "https://redis.io/docs/latest/operate/oss_and_stack/install/")
+    upgrade_instructions(&os_release(), NEWER_REDIS, "https://redis.io/docs/latest/operate/oss_and_stack/install/")
 }
 
-fn release() -> String {
+fn os_release() -> String {
     fs::read_to_string("/etc/os-release").unwrap_or_default()
 }
 
@@ -63,25 +63,25 @@ fn is_debian(release: &str) -> bool {
     ["debian", "ubuntu"].iter().any(|name| release.contains(name))
 }
 
-fn is_one_of(release: &str, codenames: &[&str]) -> bool {
-    let of_line = |line: &str| line.split_once("CODENAME=").map(|(_, name)| name.trim_matches('"').to_owned());
-    release.lines().filter_map(of_line).any(|name| codenames.contains(&name.as_str()))
+fn has_codename(release: &str, codenames: &[&str]) -> bool {
+    let codename_in = |line: &str| line.split_once("CODENAME=").map(|(_, name)| name.trim_matches('"').to_owned());
+    release.lines().filter_map(codename_in).any(|name| codenames.contains(&name.as_str()))
 }
 
-fn newer(release: &str, for_debian: &str, page: &str) -> String {
+fn upgrade_instructions(release: &str, for_debian: &str, page: &str) -> String {
     match is_debian(release) {
         true => for_debian.trim_end().to_owned(),
         false => format!("Install a newer one: {page}"),
     }
 }
 
-fn package(debian: &str, other: &str, brew: &str) -> String {
+fn install_instructions(debian_package: &str, other_package: &str, brew_package: &str) -> String {
     if cfg!(target_os = "macos") {
-        format!("Install it: brew install {brew}")
-    } else if is_debian(&release()) {
-        format!("Install it: sudo apt-get install {debian}")
+        format!("Install it: brew install {brew_package}")
+    } else if is_debian(&os_release()) {
+        format!("Install it: sudo apt-get install {debian_package}")
     } else {
-        format!("Install the package {other} (Debian and Ubuntu call it {debian})")
+        format!("Install the package {other_package} (Debian and Ubuntu call it {debian_package})")
     }
 }
 
@@ -92,10 +92,10 @@ mod tests {
     #[test]
     fn releases_with_old_packages_are_told_to_use_another_source() {
         let jammy = "ID=ubuntu\nVERSION_ID=\"22.04\"\nVERSION_CODENAME=jammy\nID_LIKE=debian\n";
-        assert!(is_one_of(jammy, &OLD_REDIS) && !is_one_of(jammy, &OLD_POSTGRES));
-        assert!(newer(jammy, NEWER_REDIS, "page").contains("packages.redis.io"));
+        assert!(has_codename(jammy, &RELEASES_WITH_OLD_REDIS) && !has_codename(jammy, &RELEASES_WITH_OLD_POSTGRES));
+        assert!(upgrade_instructions(jammy, NEWER_REDIS, "page").contains("packages.redis.io"));
         let fedora = "ID=fedora\nVERSION_CODENAME=\"\"\n";
-        assert!(!is_one_of(fedora, &OLD_REDIS));
-        assert_eq!(newer(fedora, NEWER_REDIS, "page"), "Install a newer one: page");
+        assert!(!has_codename(fedora, &RELEASES_WITH_OLD_REDIS));
+        assert_eq!(upgrade_instructions(fedora, NEWER_REDIS, "page"), "Install a newer one: page");
     }
 }

@@ -128,7 +128,7 @@ fn shell_word(path: &Path) -> String {
 }
 
 /// Adds the path to the error of a file operation.
-pub fn at<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreStartError> {
+pub fn with_path<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreStartError> {
     result.map_err(|error| StoreStartError::File { path: path.to_owned(), error })
 }
 
@@ -142,9 +142,9 @@ pub(crate) fn has_generated_name(path: &Path, prefix: &str, digits: usize) -> bo
 /// Creates a folder that only the store user can access.
 pub fn private_folder(path: &Path, user: Option<&User>) -> Result<(), StoreStartError> {
     use std::os::unix::fs::{DirBuilderExt, chown};
-    at(path, fs::DirBuilder::new().mode(0o700).create(path))?;
+    with_path(path, fs::DirBuilder::new().mode(0o700).create(path))?;
     if let Some(user) = user {
-        at(path, chown(path, Some(user.uid), Some(user.gid)))?;
+        with_path(path, chown(path, Some(user.uid), Some(user.gid)))?;
     }
     Ok(())
 }
@@ -158,7 +158,7 @@ pub fn write_secret(path: &Path, text: &str) -> io::Result<()> {
 
 /// Opens a store's log file.
 pub fn log_file(path: &Path) -> Result<fs::File, StoreStartError> {
-    at(path, fs::File::options().create(true).append(true).open(path))
+    with_path(path, fs::File::options().create(true).append(true).open(path))
 }
 
 /// The last lines of a log, for error messages.

@@ -33,7 +33,12 @@ impl fmt::Display for InstalledProgram {
 }
 
 impl InstalledProgram {
-    fn check(&self, oldest: (u32, u32), needed: String, install: fn() -> String) -> Result<(), StoreStartError> {
+    fn require_version(
+        &self,
+        oldest: (u32, u32),
+        needed: String,
+        install: fn() -> String,
+    ) -> Result<(), StoreStartError> {
         if self.version >= oldest {
             return Ok(());
         }
@@ -51,26 +56,31 @@ pub struct PostgresPrograms {
 impl PostgresPrograms {
     /// Finds the newest Postgres that can create a cluster.
     pub fn find() -> Result<PostgresPrograms, StoreStartError> {
-        PostgresPrograms::newest(all_postgres().into_iter().filter(|one| one.initdb.is_file()).collect())
+        PostgresPrograms::newest(all_postgres().into_iter().filter(|program| program.initdb.is_file()).collect())
     }
 
     /// Finds a Postgres of exactly this major version. A cluster only opens with the version that created it. Its
     /// `initdb` need not exist, because a package that is meant for upgrades may leave that out.
     pub fn find_major(major: u32) -> Result<PostgresPrograms, StoreStartError> {
-        let mut all = all_postgres();
-        all.retain(|one| one.postgres.version.0 == major);
-        all.into_iter()
+        let mut installed = all_postgres();
+        installed.retain(|program| program.postgres.version.0 == major);
+        installed
+            .into_iter()
             .next()
             .ok_or_else(|| StoreStartError::MissingMajor { major, install: install::postgres_major(major) })
     }
 
-    /// Returns the first Postgres if it is new enough. `all` must be sorted, newest first.
-    fn newest(all: Vec<PostgresPrograms>) -> Result<PostgresPrograms, StoreStartError> {
-        let Some(best) = all.into_iter().next() else {
+    /// Returns the first Postgres if it is new enough. `installed` must be sorted, newest first.
+    fn newest(installed: Vec<PostgresPrograms>) -> Result<PostgresPrograms, StoreStartError> {
+        let Some(newest) = installed.into_iter().next() else {
             return Err(StoreStartError::Missing { program: "postgres", install: install::postgres() });
         };
-        best.postgres.check(OLDEST_POSTGRES, format!("Postgres {}", OLDEST_POSTGRES.0), install::newer_postgres)?;
-        Ok(best)
+        newest.postgres.require_version(
+            OLDEST_POSTGRES,
+            format!("Postgres {}", OLDEST_POSTGRES.0),
+            install::newer_postgres,
+        )?;
+        Ok(newest)
     }
 }
 
@@ -94,26 +104,26 @@ fn all_postgres() -> Vec<PostgresPrograms> {
 fn package_folders(root: &Path) -> impl Iterator<Item = PathBuf> {
     PACKAGE_FOLDERS
         .iter()
-        .filter_map(|&(parent, begin)| Some((fs::read_dir(root.join(parent)).ok()?, begin)))
-        .flat_map(|(entries, begin)| {
-            entries.filter_map(Result::ok).filter(move |entry| entry.file_name().to_string_lossy().starts_with(begin))
+        .filter_map(|&(parent, prefix)| Some((fs::read_dir(root.join(parent)).ok()?, prefix)))
+        .flat_map(|(entries, prefix)| {
+            entries.filter_map(Result::ok).filter(move |entry| entry.file_name().to_string_lossy().starts_with(prefix))
         })
         .map(|entry| entry.path().join("bin"))
 }
 
 fn postgres_among(folders: impl Iterator<Item = PathBuf>) -> Vec<PostgresPrograms> {
     let mut seen = HashSet::new();
-    let mut all: Vec<PostgresPrograms> = folders
+    let mut installed: Vec<PostgresPrograms> = folders
         .map(|folder| folder.join("postgres"))
-        .filter(|path| is_new(path, &mut seen))
+        .filter(|path| is_unseen_file(path, &mut seen))
         .filter_map(|path| postgres_in(path.parent()?))
         .collect();
-    all.sort_by_key(|one| std::cmp::Reverse(one.postgres.version));
-    all
+    installed.sort_by_key(|program| std::cmp::Reverse(program.postgres.version));
+    installed
 }
 
 /// Whether the file exists and is not yet in `seen`. Resolves symbolic links, so each file counts once.
-fn is_new(path: &Path, seen: &mut HashSet<PathBuf>) -> bool {
+fn is_unseen_file(path: &Path, seen: &mut HashSet<PathBuf>) -> bool {
     fs::canonicalize(path).is_ok_and(|real| seen.insert(real))
 }
 
@@ -134,22 +144,26 @@ pub fn find_redis() -> Result<InstalledProgram, StoreStartError> {
 
 fn redis_among(folders: impl Iterator<Item = PathBuf>) -> Vec<InstalledProgram> {
     let mut seen = HashSet::new();
-    let mut all: Vec<InstalledProgram> = folders
+    let mut installed: Vec<InstalledProgram> = folders
         .flat_map(|folder| ["redis-server", "valkey-server"].map(|name| folder.join(name)))
-        .filter(|path| is_new(path, &mut seen))
+        .filter(|path| is_unseen_file(path, &mut seen))
         .filter_map(|path| version_of(&path))
         .collect();
-    all.sort_by_key(|one| std::cmp::Reverse(one.version));
-    all
+    installed.sort_by_key(|program| std::cmp::Reverse(program.version));
+    installed
 }
 
-/// Returns the first program if it is new enough. `all` must be sorted, newest first.
-fn newest_redis(all: Vec<InstalledProgram>) -> Result<InstalledProgram, StoreStartError> {
-    let Some(best) = all.into_iter().next() else {
+/// Returns the first program if it is new enough. `installed` must be sorted, newest first.
+fn newest_redis(installed: Vec<InstalledProgram>) -> Result<InstalledProgram, StoreStartError> {
+    let Some(newest) = installed.into_iter().next() else {
         return Err(StoreStartError::Missing { program: "redis-server or valkey-server", install: install::redis() });
     };
-    best.check(OLDEST_REDIS, format!("Redis {}.{}", OLDEST_REDIS.0, OLDEST_REDIS.1), install::newer_redis)?;
-    Ok(best)
+    newest.require_version(
+        OLDEST_REDIS,
+        format!("Redis {}.{}", OLDEST_REDIS.0, OLDEST_REDIS.1),
+        install::newer_redis,
+    )?;
+    Ok(newest)
 }
 
 /// Runs a program with `--version`. `None` if it does not exist or prints no version.
@@ -159,7 +173,7 @@ pub(super) fn version_of(path: &Path) -> Option<InstalledProgram> {
     }
     let output = Command::new(path).arg("--version").output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    Some(InstalledProgram { path: path.to_owned(), version: version_in(&text)?, text: short(&text) })
+    Some(InstalledProgram { path: path.to_owned(), version: version_in(&text)?, text: shorten_version_text(&text) })
 }
 
 /// Extracts the major and minor version from output such as `Redis server v=7.0.15 sha=...`.
@@ -174,7 +188,7 @@ pub(crate) fn version_in(text: &str) -> Option<(u32, u32)> {
 }
 
 /// Shortens `--version` output by removing build details such as `sha=00000000:0 malloc=...`.
-fn short(text: &str) -> String {
+fn shorten_version_text(text: &str) -> String {
     text.split(" sha=")
         .next()
         .unwrap_or(text)
@@ -241,10 +255,10 @@ mod tests {
         let linked = top.path().join("linked");
         fs::create_dir(&linked).unwrap();
         std::os::unix::fs::symlink(folders[0].join("postgres"), linked.join("postgres")).unwrap();
-        let all = postgres_among([linked].into_iter().chain(folders));
-        let versions: Vec<_> = all.iter().map(|one| one.postgres.version).collect();
+        let installed = postgres_among([linked].into_iter().chain(folders));
+        let versions: Vec<_> = installed.iter().map(|program| program.postgres.version).collect();
         assert_eq!(versions, [(16, 2), (14, 9), (13, 13)]);
-        assert_eq!(PostgresPrograms::newest(all).unwrap().postgres.version, (16, 2));
+        assert_eq!(PostgresPrograms::newest(installed).unwrap().postgres.version, (16, 2));
 
         let redis = [("6.0", "redis-server", "Redis server v=6.0.16"), ("8", "valkey-server", "Valkey server v=8.1.1")]
             .map(|(folder, name, text)| install(&top.path().join(folder), &[(name, text)]));
@@ -256,7 +270,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         install(&root.path().join("opt/pgsql-17/bin"), &[("postgres", "postgres 17.6"), ("initdb", "")]);
         install(&root.path().join("usr/lib64/pgsql/postgresql-16/bin"), &[("postgres", "postgres 16.9")]);
-        let all = postgres_among(package_folders(root.path()));
-        assert_eq!(all.iter().map(|one| one.postgres.version.0).collect::<Vec<_>>(), [17, 16]);
+        let installed = postgres_among(package_folders(root.path()));
+        assert_eq!(installed.iter().map(|program| program.postgres.version.0).collect::<Vec<_>>(), [17, 16]);
     }
 }

@@ -16,10 +16,10 @@ use crate::warden::{Io, Process, Spawn, User, Warden};
 /// How often to poll Redis for readiness during start-up.
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 /// The connect and reply timeout for the server's direct connections to Redis.
-const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The first Redis version that has the setting `cluster-port`.
-const CLUSTER_PORT: (u32, u32) = (7, 0);
+const FIRST_VERSION_WITH_CLUSTER_PORT: (u32, u32) = (7, 0);
 
 #[derive(Clone, Debug)]
 pub struct RedisLauncher {
@@ -52,7 +52,7 @@ impl RedisNode {
         // A killed node leaves its socket behind, and Redis does not replace an existing one.
         let socket = self.socket();
         if socket.exists() {
-            super::at(&socket, std::fs::remove_file(&socket))?;
+            super::with_path(&socket, std::fs::remove_file(&socket))?;
         }
         let mut args = self.args(launcher.redis.version)?;
         if launcher.is_sandbox {
@@ -72,8 +72,8 @@ impl RedisNode {
             })
             .await?;
         let process = spawned.process;
-        let mut is_new = self.setup.cluster;
-        let until = Instant::now() + START_LIMIT;
+        let mut needs_hash_slots = self.setup.cluster;
+        let deadline = Instant::now() + START_LIMIT;
         loop {
             if socket.exists()
                 && let Ok(mut node) = connect(unix(&socket)).await
@@ -82,8 +82,8 @@ impl RedisNode {
                     // A replica names its connection. Scripts cannot call that command.
                     redis_sandbox::add_learner(&mut node, launcher.redis.version, &["+client|setname"]).await?;
                 }
-                if std::mem::take(&mut is_new) {
-                    take_all_slots(&mut node).await?;
+                if std::mem::take(&mut needs_hash_slots) {
+                    assign_all_hash_slots(&mut node).await?;
                 }
                 if !self.setup.cluster || serves_all_slots(&mut node).await? {
                     return Ok(process);
@@ -93,7 +93,7 @@ impl RedisNode {
                 let log = log_tail(&self.log);
                 return Err(StoreStartError::Died { what: self.name.clone(), exit: exit.to_string(), log });
             }
-            if Instant::now() > until {
+            if Instant::now() > deadline {
                 process.kill().await?;
                 let log = log_tail(&self.log);
                 return Err(StoreStartError::Silent { what: self.name.clone(), limit: START_LIMIT, log });
@@ -123,18 +123,21 @@ impl RedisNode {
             // Start a Redis replica's initial sync without delay.
             ("--repl-diskless-sync-delay", "0"),
         ];
-        if let Some(most) = &self.setup.maxmemory {
-            args.push(("--maxmemory", most));
+        if let Some(max_memory) = &self.setup.maxmemory {
+            args.push(("--maxmemory", max_memory));
         }
         // Redis Cluster requires a cluster bus port, even for a single node.
         let port;
         if self.setup.cluster {
             args.push(("--cluster-enabled", "yes"));
             args.push(("--bind", "127.0.0.1"));
-            let is_free_to_choose = version >= CLUSTER_PORT;
-            port = super::at(&self.folder, if is_free_to_choose { free_port() } else { port_below_a_free_one() })?
-                .to_string();
-            args.push((if is_free_to_choose { "--cluster-port" } else { "--port" }, &port));
+            let has_cluster_port_option = version >= FIRST_VERSION_WITH_CLUSTER_PORT;
+            port = super::with_path(
+                &self.folder,
+                if has_cluster_port_option { free_port() } else { free_port_with_free_bus_port() },
+            )?
+            .to_string();
+            args.push((if has_cluster_port_option { "--cluster-port" } else { "--port" }, &port));
         }
         Ok(args.into_iter().flat_map(|(name, value)| [name.to_owned(), value.to_owned()]).collect())
     }
@@ -146,7 +149,7 @@ fn free_port() -> std::io::Result<u16> {
 
 /// Finds a free client port whose cluster bus port is free too. Before Redis 7.0, the bus port is always the client
 /// port plus 10,000.
-fn port_below_a_free_one() -> std::io::Result<u16> {
+fn free_port_with_free_bus_port() -> std::io::Result<u16> {
     let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
     for _ in 0..100 {
         if let Some(port) = free_port()?.checked_sub(10_000).filter(|port| *port > 1024 && is_free(*port)) {
@@ -157,7 +160,7 @@ fn port_below_a_free_one() -> std::io::Result<u16> {
 }
 
 /// Assigns all hash slots to the node, which makes it a single-node Redis Cluster.
-async fn take_all_slots(node: &mut MultiplexedConnection) -> Result<(), StoreStartError> {
+async fn assign_all_hash_slots(node: &mut MultiplexedConnection) -> Result<(), StoreStartError> {
     let slots: Vec<u16> = (0..16_384).collect();
     Ok(redis::cmd("CLUSTER").arg("ADDSLOTS").arg(slots).query_async(node).await?)
 }
@@ -176,8 +179,8 @@ pub fn unix(socket: &std::path::Path) -> ConnectionAddr {
 /// Connects to a Redis node and sends `PING`. Both connecting and later commands have a timeout.
 pub async fn connect(to: impl IntoConnectionInfo) -> Result<MultiplexedConnection, StoreStartError> {
     let config = AsyncConnectionConfig::new()
-        .set_connection_timeout(Some(ANSWER_LIMIT))
-        .set_response_timeout(Some(ANSWER_LIMIT));
+        .set_connection_timeout(Some(ANSWER_TIMEOUT))
+        .set_response_timeout(Some(ANSWER_TIMEOUT));
     let mut connection = Client::open(to)?.get_multiplexed_async_connection_with_config(&config).await?;
     redis::cmd("PING").query_async::<()>(&mut connection).await?;
     Ok(connection)

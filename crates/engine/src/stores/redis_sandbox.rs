@@ -10,16 +10,17 @@ pub const REDIS_7: (u32, u32) = (7, 0);
 pub const LEARNER: &str = "learner";
 
 /// The ACL rules of the Redis user that runs the learner's scripts.
-const RIGHTS: &str = "reset on nopass ~lock:* resetchannels -@all +eval +get +set +setnx +setex +psetex +del +unlink \
-                      +exists +getdel +getex +pttl +ttl +pexpire +expire +pexpireat +strlen +type +getrange";
+const ACL_RULES: &str = "reset on nopass ~lock:* resetchannels -@all +eval +get +set +setnx +setex +psetex +del \
+                      +unlink +exists +getdel +getex +pttl +ttl +pexpire +expire +pexpireat +strlen +type +getrange";
 /// The ACL rule that allows `PEXPIRETIME`, which exists only in Redis 7 and later.
-const RIGHT_SINCE_7: &str = "+pexpiretime";
+const ACL_RULE_SINCE_REDIS_7: &str = "+pexpiretime";
 
 /// Lists the Redis commands that the learner's script may call, for error messages.
 pub fn commands() -> String {
-    let rights = RIGHTS.split_whitespace().filter_map(|right| right.strip_prefix('+')).filter(|name| *name != "eval");
+    let rights =
+        ACL_RULES.split_whitespace().filter_map(|right| right.strip_prefix('+')).filter(|name| *name != "eval");
     let names: Vec<String> = rights.map(str::to_uppercase).collect();
-    format!("{}; from Redis 7 on {}", names.join(", "), RIGHT_SINCE_7[1..].to_uppercase())
+    format!("{}; from Redis 7 on {}", names.join(", "), ACL_RULE_SINCE_REDIS_7[1..].to_uppercase())
 }
 
 /// Limits the size of a response. Redis versions before 7 accept these values only as separate arguments.
@@ -51,7 +52,8 @@ pub async fn add_learner(
     version: (u32, u32),
     more_rights: &[&str],
 ) -> redis::RedisResult<()> {
-    let rights: Vec<_> = RIGHTS.split_whitespace().chain((version >= REDIS_7).then_some(RIGHT_SINCE_7)).collect();
+    let rights: Vec<_> =
+        ACL_RULES.split_whitespace().chain((version >= REDIS_7).then_some(ACL_RULE_SINCE_REDIS_7)).collect();
     redis::cmd("ACL").arg("SETUSER").arg(LEARNER).arg(rights).arg(more_rights).query_async(admin).await
 }
 

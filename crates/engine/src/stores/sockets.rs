@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{MAX_SOCKET_PATH, StoreStartError, at, has_generated_name, private_folder};
+use super::{MAX_SOCKET_PATH, StoreStartError, has_generated_name, private_folder, with_path};
 use crate::warden::User;
 
 /// The length of the longest socket file name. Postgres's `.lock` file does not count, because it is not a socket.
@@ -14,31 +14,31 @@ const MAX_SOCKET_NAME: usize = ".s.PGSQL.5432".len();
 #[derive(Debug)]
 pub struct Sockets {
     folder: PathBuf,
-    is_separate: bool,
+    is_temporary: bool,
 }
 
 impl Sockets {
-    /// Chooses a folder for sockets: `beside` if its path is short enough, and a new temporary folder otherwise.
-    /// `beside` must exist and be private.
-    pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreStartError> {
-        Sockets::in_either(beside, &std::env::temp_dir(), user)
+    /// Chooses a folder for sockets: `data_folder` if its path is short enough, and a new temporary folder otherwise.
+    /// `data_folder` must exist and be private.
+    pub fn for_folder(data_folder: &Path, user: Option<&User>) -> Result<Sockets, StoreStartError> {
+        Sockets::with_temp_root(data_folder, &std::env::temp_dir(), user)
     }
 
-    fn in_either(beside: &Path, temporary: &Path, user: Option<&User>) -> Result<Sockets, StoreStartError> {
+    fn with_temp_root(data_folder: &Path, temp_root: &Path, user: Option<&User>) -> Result<Sockets, StoreStartError> {
         // Postgres' clients read a comma as the start of another address, and have no way to quote it.
-        if fits(beside) && !beside.to_string_lossy().contains(',') {
-            return Ok(Sockets { folder: beside.to_owned(), is_separate: false });
+        if fits_socket_path(data_folder) && !data_folder.to_string_lossy().contains(',') {
+            return Ok(Sockets { folder: data_folder.to_owned(), is_temporary: false });
         }
-        let folder = temporary.join(format!("aegis-{:08x}", rand::random::<u32>()));
-        if !fits(&folder) {
+        let folder = temp_root.join(format!("aegis-{:08x}", rand::random::<u32>()));
+        if !fits_socket_path(&folder) {
             let path = folder.join(".s.PGSQL.5432");
             return Err(StoreStartError::SocketPath { length: path.as_os_str().len(), path });
         }
         private_folder(&folder, user)?;
-        let sockets = Sockets { folder, is_separate: true };
+        let sockets = Sockets { folder, is_temporary: true };
         // Record the temporary folder's path, so that the next start can remove the folder after a crash.
-        let note = beside.join(PATH_FILE);
-        at(&note, fs::write(&note, sockets.folder.as_os_str().as_encoded_bytes()))?;
+        let path_file = data_folder.join(PATH_FILE);
+        with_path(&path_file, fs::write(&path_file, sockets.folder.as_os_str().as_encoded_bytes()))?;
         Ok(sockets)
     }
 
@@ -49,7 +49,7 @@ impl Sockets {
 
 impl Drop for Sockets {
     fn drop(&mut self) {
-        if self.is_separate {
+        if self.is_temporary {
             // Ignore errors: at worst, an empty temporary folder is left behind.
             let _ = fs::remove_dir_all(&self.folder);
         }
@@ -60,16 +60,16 @@ impl Drop for Sockets {
 const PATH_FILE: &str = "sockets";
 
 /// Removes the temporary socket folder that a crashed lab left behind. The socket folder's path is read from a file in
-/// the directory `beside`.
-pub fn remove_left_over(beside: &Path) {
-    let Ok(text) = fs::read_to_string(beside.join(PATH_FILE)) else { return };
+/// the directory `data_folder`.
+pub fn remove_left_over(data_folder: &Path) {
+    let Ok(text) = fs::read_to_string(data_folder.join(PATH_FILE)) else { return };
     let folder = PathBuf::from(text);
     if has_generated_name(&folder, "aegis-", 8) && folder.is_absolute() {
         let _ = fs::remove_dir_all(folder);
     }
 }
 
-fn fits(folder: &Path) -> bool {
+fn fits_socket_path(folder: &Path) -> bool {
     folder.as_os_str().len() + 1 + MAX_SOCKET_NAME <= MAX_SOCKET_PATH
 }
 
@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn a_path_that_is_too_long_is_an_error_with_advice() {
         let deep = Path::new("/").join("d".repeat(100));
-        let error = Sockets::in_either(&deep, &deep, None).unwrap_err().to_string();
+        let error = Sockets::with_temp_root(&deep, &deep, None).unwrap_err().to_string();
         assert!(error.contains("bytes, but the maximum is 103") && error.contains("TMPDIR"), "{error}");
     }
 

@@ -17,7 +17,7 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgPool};
 
 use super::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
-use super::{StoreStartError, at, has_generated_name, private_folder, write_secret};
+use super::{StoreStartError, has_generated_name, private_folder, with_path, write_secret};
 use crate::bank;
 use crate::warden::User;
 
@@ -113,39 +113,39 @@ impl Template {
         sockets: &Path,
         launcher: &PostgresLauncher,
     ) -> Result<Template, StoreStartError> {
-        let key = key(recipe, &launcher.postgres.postgres.text);
-        let finished = folder.join(&key);
-        let password = match fs::read_to_string(finished.join("password")) {
+        let name = template_name(recipe, &launcher.postgres.postgres.text);
+        let final_folder = folder.join(&name);
+        let password = match fs::read_to_string(final_folder.join("password")) {
             Ok(password) => password,
-            Err(_) => Template::create(recipe, folder, &key, sockets, launcher).await?,
+            Err(_) => Template::create(recipe, folder, &name, sockets, launcher).await?,
         };
-        let in_use = at(&finished, open_lock(&finished))?;
-        at(&finished, in_use.lock_shared())?;
-        remove_unused(folder, recipe.kind, &key);
-        Ok(Template { folder: finished, password, _in_use: Arc::new(in_use) })
+        let in_use = with_path(&final_folder, open_lock(&final_folder))?;
+        with_path(&final_folder, in_use.lock_shared())?;
+        remove_unused(folder, recipe.kind, &name);
+        Ok(Template { folder: final_folder, password, _in_use: Arc::new(in_use) })
     }
 
     /// Creates the template and returns its password.
     async fn create(
         recipe: &TemplateRecipe,
         folder: &Path,
-        key: &str,
+        name: &str,
         sockets: &Path,
         launcher: &PostgresLauncher,
     ) -> Result<String, StoreStartError> {
         let password = format!("{:032x}", rand::random::<u128>());
         // Build the template under a temporary name and rename it at the end, so an incomplete one is never used.
-        let unfinished = folder.join(format!("{key}.new"));
-        let finished = folder.join(key);
+        let build_folder = folder.join(format!("{name}.new"));
+        let final_folder = folder.join(name);
         // A finished template is in the way if it has lost its password. Templates hold nothing of a learner.
-        for old in [&unfinished, &finished].into_iter().filter(|old| old.exists()) {
-            at(old, fs::remove_dir_all(old))?;
+        for old in [&build_folder, &final_folder].into_iter().filter(|old| old.exists()) {
+            with_path(old, fs::remove_dir_all(old))?;
         }
-        private_folder(&unfinished, launcher.user.as_ref())?;
+        private_folder(&build_folder, launcher.user.as_ref())?;
         let cluster = Cluster {
-            data: unfinished.join("cluster"),
+            data: build_folder.join("cluster"),
             sockets: sockets.to_owned(),
-            log: unfinished.join("log"),
+            log: build_folder.join("log"),
             password: password.clone(),
         };
         cluster.init(launcher, &recipe.settings, recipe.logins).await?;
@@ -153,9 +153,9 @@ impl Template {
         let filled = (recipe.fill)(&cluster).await;
         shut_down(&process, SHUTDOWN_LIMIT).await?;
         filled?;
-        let file = unfinished.join("password");
-        at(&file, write_secret(&file, &password))?;
-        at(&finished, fs::rename(&unfinished, &finished))?;
+        let file = build_folder.join("password");
+        with_path(&file, write_secret(&file, &password))?;
+        with_path(&final_folder, fs::rename(&build_folder, &final_folder))?;
         Ok(password)
     }
 
@@ -165,7 +165,7 @@ impl Template {
     }
 
     pub fn copy(&self, to: &Path, user: Option<&User>) -> Result<(), StoreStartError> {
-        at(to, copy_tree(&self.folder.join("cluster"), to, user))
+        with_path(to, copy_tree(&self.folder.join("cluster"), to, user))
     }
 
     /// The superuser's password, which is the same in every copy.
@@ -178,15 +178,15 @@ fn open_lock(template: &Path) -> io::Result<File> {
     File::options().create(true).truncate(false).write(true).open(template.join("lock"))
 }
 
-/// Removes the templates of this `kind` that are not in use, except for `key`. The caller must hold the lock on
+/// Removes the templates of this `kind` that are not in use, except for `name`. The caller must hold the lock on
 /// `folder`, which guarantees that no template is being built. Failures are only logged.
-fn remove_unused(folder: &Path, kind: &str, key: &str) {
-    let of_kind = |path: &PathBuf| {
+fn remove_unused(folder: &Path, kind: &str, name: &str) {
+    let is_same_kind = |path: &PathBuf| {
         path.extension().is_none_or(|extension| extension == "new")
             && has_generated_name(&path.with_extension(""), &format!("{kind}-"), 16)
     };
     let entries = fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok).map(|entry| entry.path());
-    for other in entries.filter(|path| path.is_dir() && !path.ends_with(key) && of_kind(path)) {
+    for other in entries.filter(|path| path.is_dir() && !path.ends_with(name) && is_same_kind(path)) {
         let removed = open_lock(&other).and_then(|lock| match lock.try_lock() {
             Ok(()) => fs::remove_dir_all(&other),
             Err(_) => Ok(()),
@@ -235,7 +235,7 @@ async fn fill(cluster: &Cluster) -> Result<(), StoreStartError> {
 }
 
 /// The name of the template: a hash of everything that it is made from.
-fn key(recipe: &TemplateRecipe, version: &str) -> String {
+fn template_name(recipe: &TemplateRecipe, version: &str) -> String {
     let mut hash = Sha256::new();
     hash.update(version);
     hash.update(&recipe.settings);

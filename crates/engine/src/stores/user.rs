@@ -40,12 +40,14 @@ pub fn check_reachable(folder: &Path, user: Option<&User>) -> Result<(), StoreSt
         if !metadata.is_dir() {
             continue;
         }
-        let needed = match () {
-            () if metadata.uid() == user.uid => 0o100,
-            () if metadata.gid() == user.gid => 0o010,
-            () => 0o001,
+        let execute_bit = if metadata.uid() == user.uid {
+            0o100
+        } else if metadata.gid() == user.gid {
+            0o010
+        } else {
+            0o001
         };
-        if metadata.mode() & needed == 0 {
+        if metadata.mode() & execute_bit == 0 {
             return Err(StoreStartError::Unreachable {
                 folder: folder.to_owned(),
                 user: user.name.clone(),

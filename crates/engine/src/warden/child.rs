@@ -24,7 +24,7 @@ use super::protocol::{self, Exit, Id, User, WardenMessage, WardenOperation, Ward
 
 /// How often to poll whether a process has stopped after `SIGSTOP`.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
-const STOP_LIMIT: Duration = Duration::from_secs(5);
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs the warden, `aegis warden`. Handles the server's requests from the socket on standard input until
 /// the server disconnects.
@@ -43,18 +43,18 @@ fn run() -> io::Result<()> {
     // of a process group, for example when `aegis warden` was started by hand.
     let _ = nix::unistd::setsid();
     processes::become_subreaper()?;
-    let line = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut processes = ProcessTable::default();
-    let served = runtime.block_on(serve(line, &mut processes));
+    let served = runtime.block_on(serve(socket, &mut processes));
     processes.kill_families(|_, _| true);
     kill_everything();
     served
 }
 
-async fn serve(line: UnixStream, processes: &mut ProcessTable) -> io::Result<()> {
-    let (sender, mut receiver) = protocol::open(line)?;
-    let mut ended = signal(SignalKind::child())?;
+async fn serve(socket: UnixStream, processes: &mut ProcessTable) -> io::Result<()> {
+    let (sender, mut receiver) = protocol::open(socket)?;
+    let mut child_exited = signal(SignalKind::child())?;
     let mut check_interval = tokio::time::interval(CHECK_INTERVAL);
     check_interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     sender.send(&WardenMessage::Ready, &[]).await?;
@@ -62,14 +62,14 @@ async fn serve(line: UnixStream, processes: &mut ProcessTable) -> io::Result<()>
         tokio::select! {
             message = receiver.receive::<WardenRequest>() => match message? {
                 Some(request) => {
-                    let spawns = matches!(request.operation, WardenOperation::Spawn { .. });
-                    let descriptors = if spawns { Some(receiver.descriptors()?) } else { None };
+                    let is_spawn = matches!(request.operation, WardenOperation::Spawn { .. });
+                    let descriptors = if is_spawn { Some(receiver.descriptors()?) } else { None };
                     processes.execute(request, descriptors);
                 }
                 None => return Ok(()),
             },
-            _ = ended.recv() => {}
-            _ = check_interval.tick(), if processes.is_stopping() => {}
+            _ = child_exited.recv() => {}
+            _ = check_interval.tick(), if processes.has_pending_pause() => {}
         }
         processes.update();
         for message in std::mem::take(&mut processes.outbox) {
@@ -121,15 +121,15 @@ struct ProcessTable {
     managed: BTreeMap<Id, ManagedProcess>,
     /// Processes that lost their parent. The lab did not start them directly, so they are killed.
     orphans: BTreeSet<Pid>,
-    stopping: Vec<PendingPause>,
+    pending_pauses: Vec<PendingPause>,
     /// Pending kill requests as (request id, process id). Each gets its reply when the process has exited.
-    killing: Vec<(Id, Id)>,
+    pending_kills: Vec<(Id, Id)>,
     outbox: Vec<WardenMessage>,
 }
 
 impl ProcessTable {
-    fn is_stopping(&self) -> bool {
-        !self.stopping.is_empty()
+    fn has_pending_pause(&self) -> bool {
+        !self.pending_pauses.is_empty()
     }
 
     fn execute(&mut self, WardenRequest { id: request, operation }: WardenRequest, descriptors: Option<[OwnedFd; 3]>) {
@@ -147,13 +147,13 @@ impl ProcessTable {
             }
             WardenOperation::Stop { process } => match self.signal(process, Signal::SIGSTOP) {
                 Ok(()) => {
-                    self.stopping.push(PendingPause { request, process, since: Instant::now() });
+                    self.pending_pauses.push(PendingPause { request, process, since: Instant::now() });
                     return;
                 }
                 Err(why) => Err(why),
             },
             WardenOperation::Continue { process } => {
-                self.stopping.retain(|stopping| stopping.process != process);
+                self.pending_pauses.retain(|pause| pause.process != process);
                 // Resume the descendants first. While the parent is stopped it cannot reap them, so their pids stay
                 // valid.
                 for pid in self
@@ -171,7 +171,7 @@ impl ProcessTable {
                     // Ignore the error if the process has already exited. Delay the reply even then, because its
                     // descendants may still be running.
                     let _ = self.signal(process, Signal::SIGKILL);
-                    self.killing.push((request, process));
+                    self.pending_kills.push((request, process));
                     return;
                 }
                 Ok(())
@@ -202,18 +202,18 @@ impl ProcessTable {
                 Platform::Portable => self.kill_families(|_, managed| managed.exit.is_some()),
             }
         }
-        let stopping = std::mem::take(&mut self.stopping);
-        self.stopping = stopping.into_iter().filter_map(|one| self.check_stop(one)).collect();
+        let pauses = std::mem::take(&mut self.pending_pauses);
+        self.pending_pauses = pauses.into_iter().filter_map(|pause| self.poll_pause(pause)).collect();
         if !self.orphans.is_empty() {
             return;
         }
-        let gone: Vec<Id> =
+        let exited: Vec<Id> =
             self.managed.iter().filter(|(_, managed)| managed.exit.is_some()).map(|(id, _)| *id).collect();
-        for process in gone {
+        for process in exited {
             if let Some(ManagedProcess { exit: Some(exit), .. }) = self.managed.remove(&process) {
                 self.outbox.push(WardenMessage::Exited { process, exit });
             }
-            self.killing.retain(|&(request, killed)| {
+            self.pending_kills.retain(|&(request, killed)| {
                 if killed == process {
                     self.outbox.push(WardenMessage::Done { request });
                 }
@@ -224,15 +224,15 @@ impl ProcessTable {
 
     /// Reaps all exited children and records their exit status. Returns whether there were any.
     fn reap(&mut self) -> bool {
-        let mut any = false;
+        let mut has_reaped = false;
         loop {
             let (pid, exit) = match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
                 Ok(WaitStatus::Exited(pid, status)) => (pid, Exit::Status(status)),
                 Ok(WaitStatus::Signaled(pid, signal, _)) => (pid, Exit::Signal(signal as i32)),
-                Ok(WaitStatus::StillAlive) | Err(_) => return any,
+                Ok(WaitStatus::StillAlive) | Err(_) => return has_reaped,
                 Ok(_) => continue,
             };
-            any = true;
+            has_reaped = true;
             self.orphans.remove(&pid);
             if let Some(managed) =
                 self.managed.values_mut().find(|managed| managed.pid == pid && managed.exit.is_none())
@@ -272,9 +272,9 @@ impl ProcessTable {
     }
 
     /// Polls a request to pause a process. Returns the request if it is still pending.
-    fn check_stop(&mut self, stop: PendingPause) -> Option<PendingPause> {
-        let request = stop.request;
-        let Some(ManagedProcess { pid, exit: None }) = self.managed.get(&stop.process) else {
+    fn poll_pause(&mut self, pause: PendingPause) -> Option<PendingPause> {
+        let request = pause.request;
+        let Some(ManagedProcess { pid, exit: None }) = self.managed.get(&pause.process) else {
             self.outbox.push(WardenMessage::Failed {
                 request,
                 why: "the process exited while it was being paused".to_owned(),
@@ -293,14 +293,14 @@ impl ProcessTable {
                 let _ = kill(Pid::from_raw(pid as i32), Signal::SIGSTOP);
             }
         }
-        if stop.since.elapsed() > STOP_LIMIT {
+        if pause.since.elapsed() > PAUSE_TIMEOUT {
             self.outbox.push(WardenMessage::Failed {
                 request,
-                why: format!("the process could not be paused within {STOP_LIMIT:?}"),
+                why: format!("the process could not be paused within {PAUSE_TIMEOUT:?}"),
             });
             return None;
         }
-        Some(stop)
+        Some(pause)
     }
 }
 

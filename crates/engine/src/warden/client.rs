@@ -25,11 +25,11 @@ use super::processes;
 use super::protocol::{self, Exit, Id, Receiver, Sender, User, WardenMessage, WardenOperation, WardenRequest};
 
 /// How long to wait for the warden's reply. Must exceed the five seconds that pausing a process may take.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a new warden may take to report that it is ready.
-const START_LIMIT: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for the warden's shutdown. A warden that takes longer is killed.
-const END_LIMIT: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many killed orphans are remembered.
 const MAX_ORPHANS: usize = 512;
 
@@ -96,8 +96,7 @@ struct Inner {
     channel: Sender,
     last_id: AtomicU64,
     pending: Mutex<PendingReplies>,
-    /// Cancelled when the warden process must be killed.
-    killed: CancellationToken,
+    kill_requested: CancellationToken,
     gone: CancellationToken,
     record: Mutex<File>,
 }
@@ -110,7 +109,7 @@ impl std::fmt::Debug for Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        self.channel.shut();
+        self.channel.shutdown();
     }
 }
 
@@ -126,7 +125,7 @@ struct PendingReplies {
 impl Inner {
     /// Writes the pid to disk, so that after a crash the next lab can kill the process. Does nothing if the process has
     /// already exited.
-    fn record(&self, pid: u32, program: &Path) -> io::Result<()> {
+    fn record_pid(&self, pid: u32, program: &Path) -> io::Result<()> {
         let Some(started) = processes::started(pid) else { return Ok(()) };
         let line = format!("{pid} {started} {}\n", program.display());
         self.record.lock().write_all(line.as_bytes())
@@ -138,40 +137,40 @@ impl Warden {
     /// that the warden starts: its pid, start time and program. After a crash, the next lab uses this file to clean
     /// up.
     pub async fn start(program: &Path, record: &Path) -> Result<Warden, WardenError> {
-        let failed = |why: String| WardenError::Start { program: program.to_owned(), why };
+        let start_error = |why: String| WardenError::Start { program: program.to_owned(), why };
         let record = Mutex::new(File::options().create(true).append(true).open(record)?);
         if Platform::current() == Platform::Portable && processes::stat(std::process::id()).is_none() {
-            return Err(failed("it needs the program ps, which does not work. Put it on the PATH".to_owned()));
+            return Err(start_error("it needs the program ps, which does not work. Put it on the PATH".to_owned()));
         }
         processes::become_subreaper()?;
-        let (ours, theirs) = protocol::pair()?;
+        let (server_end, warden_end) = protocol::pair()?;
         let mut child = tokio::process::Command::new(program)
             .arg("warden")
-            .stdin(Stdio::from(OwnedFd::from(theirs)))
+            .stdin(Stdio::from(OwnedFd::from(warden_end)))
             .stdout(Stdio::null())
             .spawn()
-            .map_err(|error| failed(error.to_string()))?;
-        let pid = child.id().ok_or_else(|| failed("it ended immediately".to_owned()))?;
-        processes::note_warden(pid, true);
-        let (channel, mut receiver) = protocol::open(ours)?;
-        let ready = timeout(START_LIMIT, receiver.receive::<WardenMessage>()).await;
+            .map_err(|error| start_error(error.to_string()))?;
+        let pid = child.id().ok_or_else(|| start_error("it ended immediately".to_owned()))?;
+        processes::set_warden_alive(pid, true);
+        let (channel, mut receiver) = protocol::open(server_end)?;
+        let ready = timeout(START_TIMEOUT, receiver.receive::<WardenMessage>()).await;
         if !matches!(ready, Ok(Ok(Some(WardenMessage::Ready)))) {
-            processes::note_warden(pid, false);
-            channel.shut();
+            processes::set_warden_alive(pid, false);
+            channel.shutdown();
             let _ = child.start_kill();
-            return Err(failed("it did not report that it is ready".to_owned()));
+            return Err(start_error("it did not report that it is ready".to_owned()));
         }
         let inner = Arc::new(Inner {
             pid,
             channel,
             last_id: AtomicU64::new(0),
             pending: Mutex::new(PendingReplies::default()),
-            killed: CancellationToken::new(),
+            kill_requested: CancellationToken::new(),
             gone: CancellationToken::new(),
             record,
         });
-        let (killed, gone) = (inner.killed.clone(), inner.gone.clone());
-        tokio::spawn(handle_messages(receiver, child, pid, Arc::downgrade(&inner), killed, gone));
+        let (kill_requested, gone) = (inner.kill_requested.clone(), inner.gone.clone());
+        tokio::spawn(handle_messages(receiver, child, pid, Arc::downgrade(&inner), kill_requested, gone));
         Ok(Warden { inner })
     }
 
@@ -195,8 +194,8 @@ impl Warden {
 
     /// Shuts down the warden and all its processes, and waits until they are gone. Kills a warden that hangs.
     pub async fn close(&self) -> Result<(), WardenError> {
-        self.inner.channel.shut();
-        match timeout(END_LIMIT, self.gone()).await {
+        self.inner.channel.shutdown();
+        match timeout(SHUTDOWN_TIMEOUT, self.gone()).await {
             Ok(()) => Ok(()),
             Err(_) => self.kill().await,
         }
@@ -204,8 +203,8 @@ impl Warden {
 
     /// Kills the warden, even if it hangs, and then all processes that it started. Waits until they are gone.
     pub async fn kill(&self) -> Result<(), WardenError> {
-        self.inner.killed.cancel();
-        timeout(END_LIMIT, self.gone()).await.map_err(|_| WardenError::Silent(END_LIMIT))
+        self.inner.kill_requested.cancel();
+        timeout(SHUTDOWN_TIMEOUT, self.gone()).await.map_err(|_| WardenError::Silent(SHUTDOWN_TIMEOUT))
     }
 
     pub async fn spawn(&self, spawn: Spawn) -> Result<Spawned, WardenError> {
@@ -218,25 +217,25 @@ impl Warden {
         self.inner.pending.lock().exits.insert(id, sender);
         let spawned = match io {
             Io::Pipes => {
-                let (child_in, ours_in) = std::io::pipe()?;
-                let (ours_out, child_out) = std::io::pipe()?;
+                let (child_in, stdin_writer) = std::io::pipe()?;
+                let (stdout_reader, child_out) = std::io::pipe()?;
                 let pid =
                     self.send_request(id, operation, &[child_in.as_fd(), child_out.as_fd(), errors.as_fd()]).await;
                 let pipes = (
-                    pipe::Sender::from_owned_fd(OwnedFd::from(ours_in))?,
-                    pipe::Receiver::from_owned_fd(OwnedFd::from(ours_out))?,
+                    pipe::Sender::from_owned_fd(OwnedFd::from(stdin_writer))?,
+                    pipe::Receiver::from_owned_fd(OwnedFd::from(stdout_reader))?,
                 );
                 pid.map(|pid| (pid, Some(pipes)))
             }
             Io::Nothing => {
-                let nothing = File::open("/dev/null")?;
-                let pid = self.send_request(id, operation, &[nothing.as_fd(), errors.as_fd(), errors.as_fd()]).await;
+                let dev_null = File::open("/dev/null")?;
+                let pid = self.send_request(id, operation, &[dev_null.as_fd(), errors.as_fd(), errors.as_fd()]).await;
                 pid.map(|pid| (pid, None))
             }
         };
         match spawned {
             Ok((pid, pipes)) => {
-                self.inner.record(pid, &program)?;
+                self.inner.record_pid(pid, &program)?;
                 Ok(Spawned { process: Process { id, pid, exit, warden: self.clone() }, pipes })
             }
             Err(error) => {
@@ -259,13 +258,13 @@ impl Warden {
     ) -> Result<u32, WardenError> {
         let (sender, answer) = oneshot::channel();
         self.inner.pending.lock().answers.insert(id, sender);
-        let asked = async {
+        let round_trip = async {
             if self.is_gone() || self.inner.channel.send(&WardenRequest { id, operation }, descriptors).await.is_err() {
                 return Err(WardenError::Gone);
             }
             answer.await.unwrap_or(Err(WardenError::Gone))
         };
-        let result = timeout(ANSWER_LIMIT, asked).await.unwrap_or(Err(WardenError::Silent(ANSWER_LIMIT)));
+        let result = timeout(ANSWER_TIMEOUT, round_trip).await.unwrap_or(Err(WardenError::Silent(ANSWER_TIMEOUT)));
         self.inner.pending.lock().answers.remove(&id);
         result
     }
@@ -277,12 +276,12 @@ async fn handle_messages(
     mut child: tokio::process::Child,
     pid: u32,
     inner: Weak<Inner>,
-    killed: CancellationToken,
+    kill_requested: CancellationToken,
     gone: CancellationToken,
 ) {
     let mut running = HashMap::new();
     // Dropping the last `Warden` handle shuts down the socket, so this loop ends even if no message arrives.
-    while let Some(Ok(Some(message))) = killed.run_until_cancelled(receiver.receive::<WardenMessage>()).await {
+    while let Some(Ok(Some(message))) = kill_requested.run_until_cancelled(receiver.receive::<WardenMessage>()).await {
         let Some(inner) = inner.upgrade() else { continue };
         let mut pending = inner.pending.lock();
         let (request, answer) = match message {
@@ -316,25 +315,25 @@ async fn handle_messages(
         }
     }
     if let Some(inner) = inner.upgrade() {
-        inner.channel.shut();
+        inner.channel.shutdown();
     }
     drop(receiver);
     // Wait for the warden to exit first. Only then are its orphans reparented to the server.
-    let ended = killed.run_until_cancelled(timeout(END_LIMIT, child.wait())).await;
-    if !matches!(ended, Some(Ok(_))) {
+    let exit_result = kill_requested.run_until_cancelled(timeout(SHUTDOWN_TIMEOUT, child.wait())).await;
+    if !matches!(exit_result, Some(Ok(_))) {
         tracing::error!(pid, "the warden (process supervisor) did not exit; killing it");
         let _ = child.kill().await;
     }
-    let left = tokio::task::spawn_blocking(move || {
-        processes::note_warden(pid, false);
-        match (Platform::current(), ended) {
-            (Platform::Linux, _) => processes::kill_adopted(END_LIMIT),
+    let cleanup = tokio::task::spawn_blocking(move || {
+        processes::set_warden_alive(pid, false);
+        match (Platform::current(), exit_result) {
+            (Platform::Linux, _) => processes::kill_adopted(SHUTDOWN_TIMEOUT),
             // A warden that has exited by itself has left nothing behind.
             (Platform::Portable, Some(Ok(Ok(status)))) if status.success() => 0,
             (Platform::Portable, _) => families::kill_all(&Vec::from_iter(running.into_values())).len(),
         }
     });
-    match left.await {
+    match cleanup.await {
         Ok(0) => {}
         Ok(killed) => {
             tracing::warn!(pid, killed, "the warden (process supervisor) died; its remaining processes were killed")
@@ -413,6 +412,6 @@ impl Process {
         if timeout(limit, self.exited()).await.is_err() {
             self.kill().await?;
         }
-        timeout(ANSWER_LIMIT, self.exited()).await.map_err(|_| WardenError::Silent(ANSWER_LIMIT))
+        timeout(ANSWER_TIMEOUT, self.exited()).await.map_err(|_| WardenError::Silent(ANSWER_TIMEOUT))
     }
 }

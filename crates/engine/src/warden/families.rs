@@ -18,9 +18,9 @@ use nix::unistd::Pid;
 use super::protocol::Id;
 use super::{portable, processes};
 
-const VARIABLE: &str = "AEGIS_FAMILY";
+const FAMILY_VARIABLE: &str = "AEGIS_FAMILY";
 /// How long to wait for killed processes to end.
-const LIMIT: Duration = Duration::from_secs(3);
+const KILL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A process that a warden has started, and whatever that has started in turn.
 #[derive(Clone, Copy)]
@@ -33,52 +33,52 @@ pub(super) struct ProcessFamily {
 
 /// Makes the process that this warden is about to start the first of a family.
 pub(super) fn make_root(command: &mut Command, id: Id) {
-    command.process_group(0).env(VARIABLE, name(std::process::id(), id));
+    command.process_group(0).env(FAMILY_VARIABLE, family_name(std::process::id(), id));
 }
 
-fn name(warden: u32, id: Id) -> String {
+fn family_name(warden: u32, id: Id) -> String {
     format!("{warden}-{id}")
 }
 
 /// Kills all members of these families, waits until they have ended, and returns their pids.
 pub(super) fn kill_all(families: &[ProcessFamily]) -> BTreeSet<u32> {
-    let until = Instant::now() + LIMIT;
+    let deadline = Instant::now() + KILL_TIMEOUT;
     let mut members = BTreeSet::new();
     if families.is_empty() {
         return members;
     }
     // All are stopped first, so that none starts another process or loses its parent during the search.
     loop {
-        let new = &living_members(families) - &members;
-        send(&new, Signal::SIGSTOP);
-        members.extend(&new);
-        if new.is_empty() || Instant::now() > until {
+        let new_members = &living_members(families) - &members;
+        signal_all(&new_members, Signal::SIGSTOP);
+        members.extend(&new_members);
+        if new_members.is_empty() || Instant::now() > deadline {
             break;
         }
     }
-    send(&members, Signal::SIGKILL);
-    let mut left = members.clone();
-    while !left.is_empty() && Instant::now() < until {
-        let all = portable::all_processes();
-        left.retain(|pid| all.get(pid).is_some_and(|stat| stat.state != 'Z'));
+    signal_all(&members, Signal::SIGKILL);
+    let mut survivors = members.clone();
+    while !survivors.is_empty() && Instant::now() < deadline {
+        let all_stats = portable::all_processes();
+        survivors.retain(|pid| all_stats.get(pid).is_some_and(|stat| stat.state != 'Z'));
     }
     members
 }
 
 fn living_members(families: &[ProcessFamily]) -> BTreeSet<u32> {
-    let all = portable::all_processes();
+    let all_stats = portable::all_processes();
     let settings: Vec<_> =
-        families.iter().map(|family| format!("{VARIABLE}={}", name(family.warden, family.id))).collect();
+        families.iter().map(|family| format!("{FAMILY_VARIABLE}={}", family_name(family.warden, family.id))).collect();
     let mut members = BTreeSet::new();
     for root in families.iter().map(|family| family.root).chain(portable::with_environment(&settings)) {
         members.insert(root);
-        members.extend(processes::descendants_among(&all, root));
+        members.extend(processes::descendants_among(&all_stats, root));
     }
-    members.retain(|pid| all.get(pid).is_some_and(|stat| stat.state != 'Z'));
+    members.retain(|pid| all_stats.get(pid).is_some_and(|stat| stat.state != 'Z'));
     members
 }
 
-fn send(pids: &BTreeSet<u32>, signal: Signal) {
+fn signal_all(pids: &BTreeSet<u32>, signal: Signal) {
     for pid in pids {
         // The process may have ended by itself.
         _ = kill(Pid::from_raw(*pid as i32), signal);

@@ -26,8 +26,8 @@ impl ResourceLimits {
             return (program.to_owned(), args);
         }
         let script = format!("ulimit -c 0 && {}exec \"$@\"", limits.concat());
-        let before = ["-c".to_owned(), script, "sh".to_owned(), program.display().to_string()];
-        ("/bin/sh".into(), before.into_iter().chain(args).collect())
+        let shell_args = ["-c".to_owned(), script, "sh".to_owned(), program.display().to_string()];
+        ("/bin/sh".into(), shell_args.into_iter().chain(args).collect())
     }
 }
 

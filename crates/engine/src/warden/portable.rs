@@ -11,7 +11,7 @@ use super::processes::Stat;
 
 /// Information about a process. `None` if the process is gone.
 pub fn stat(pid: u32) -> Option<Stat> {
-    parse_ps(&output("ps", &["-o", PS_COLUMNS, "-p", &pid.to_string()])).remove(&pid)
+    parse_ps(&stdout_of("ps", &["-o", PS_COLUMNS, "-p", &pid.to_string()])).remove(&pid)
 }
 
 /// All visible processes, except for the `ps` that lists them. It would look like a child that can never be reaped.
@@ -24,7 +24,7 @@ pub fn all_processes() -> BTreeMap<u32, Stat> {
 
 /// The processes that were started with one of these settings, each written as `NAME=value`.
 pub fn with_environment(settings: &[String]) -> Vec<u32> {
-    let text = output("ps", &["axeww", "-o", "pid=,command="]);
+    let text = stdout_of("ps", &["axeww", "-o", "pid=,command="]);
     let lines = text.lines().filter(|line| line.split(' ').any(|word| settings.iter().any(|setting| setting == word)));
     lines.filter_map(|line| line.split_whitespace().next()?.parse().ok()).collect()
 }
@@ -38,18 +38,19 @@ pub fn boot_time() -> Option<u64> {
 pub fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
     // `lsof` resolves symbolic links, and /tmp is one on macOS.
     let Ok(folder) = folder.canonicalize() else { return Vec::new() };
-    let found = parse_lsof(&output("lsof", &["-d", "cwd", "-F", "pn"]));
+    let found = parse_lsof(&stdout_of("lsof", &["-d", "cwd", "-F", "pn"]));
     let inside = found.into_iter().filter(|(_, cwd)| cwd.starts_with(&folder));
     // The executable comes before its libraries. `ps` would show the title that a Postgres backend has given itself.
-    let texts = |pid: u32| parse_lsof(&output("lsof", &["-a", "-p", &pid.to_string(), "-d", "txt", "-F", "pn"]));
-    inside.filter_map(|(pid, _)| texts(pid).into_iter().next()).collect()
+    let mapped_files =
+        |pid: u32| parse_lsof(&stdout_of("lsof", &["-a", "-p", &pid.to_string(), "-d", "txt", "-F", "pn"]));
+    inside.filter_map(|(pid, _)| mapped_files(pid).into_iter().next()).collect()
 }
 
 /// The `ps` columns that [`parse_ps`] expects, without headings. The start time is last, because it contains spaces.
 const PS_COLUMNS: &str = "pid=,ppid=,pgid=,state=,lstart=";
 
 fn parse_ps(text: &str) -> BTreeMap<u32, Stat> {
-    let line = |line: &str| {
+    let parse_line = |line: &str| {
         let mut words = line.split_whitespace();
         let pid = words.next()?.parse().ok()?;
         let (parent, session) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
@@ -59,7 +60,7 @@ fn parse_ps(text: &str) -> BTreeMap<u32, Stat> {
         let started = u64::try_from(started.and_utc().timestamp()).ok()?;
         Some((pid, Stat { state, parent, session, started }))
     };
-    text.lines().filter_map(line).collect()
+    text.lines().filter_map(parse_line).collect()
 }
 
 /// Parses `lsof -F pn` output into pids and paths. Each `p<pid>` line is followed by an `n<path>` line.
@@ -76,7 +77,7 @@ fn parse_lsof(text: &str) -> Vec<(u32, PathBuf)> {
 }
 
 /// The standard output of a program. Empty if it cannot be started.
-fn output(program: &str, args: &[&str]) -> String {
+fn stdout_of(program: &str, args: &[&str]) -> String {
     run(program, args).unwrap_or_default().1
 }
 

@@ -85,10 +85,10 @@ pub(crate) fn working_in(folder: &Path) -> Vec<(u32, PathBuf)> {
     }
 }
 
-/// Adds a warden's pid to [`WARDENS`] if `lives` is true, and removes it otherwise.
-pub(crate) fn note_warden(pid: u32, lives: bool) {
+/// Adds a warden's pid to [`WARDENS`] if `is_alive` is true, and removes it otherwise.
+pub(crate) fn set_warden_alive(pid: u32, is_alive: bool) {
     let mut wardens = WARDENS.lock();
-    if lives {
+    if is_alive {
         wardens.insert(pid)
     } else {
         wardens.remove(&pid)
@@ -108,10 +108,10 @@ pub(crate) fn descendants_of(root: u32) -> Vec<u32> {
 /// every process of the machine.
 pub fn recent_descendants(root: u32, max_age: Duration) -> Vec<u32> {
     type Listing = (Instant, BTreeMap<u32, Stat>);
-    static NEWEST: Mutex<Option<Listing>> = Mutex::new(None);
-    let mut newest = NEWEST.lock();
-    newest.take_if(|(made, _)| made.elapsed() > max_age);
-    descendants_among(&newest.get_or_insert_with(|| (Instant::now(), all_processes())).1, root)
+    static CACHED_LISTING: Mutex<Option<Listing>> = Mutex::new(None);
+    let mut cached = CACHED_LISTING.lock();
+    cached.take_if(|(listed_at, _)| listed_at.elapsed() > max_age);
+    descendants_among(&cached.get_or_insert_with(|| (Instant::now(), all_processes())).1, root)
 }
 
 pub(super) fn descendants_among(all: &BTreeMap<u32, Stat>, root: u32) -> Vec<u32> {
@@ -133,18 +133,18 @@ pub(super) fn descendants_among(all: &BTreeMap<u32, Stat>, root: u32) -> Vec<u32
 /// Kills the orphans that the server adopted from a dead warden, and returns their number. Gives up after `limit`.
 /// An orphan is recognized by its Unix session id, which differs from the server's.
 pub(crate) fn kill_adopted(limit: Duration) -> usize {
-    let me = std::process::id();
-    let Some(my_session) = stat(me).map(|stat| stat.session) else { return 0 };
-    let until = Instant::now() + limit;
+    let own_pid = std::process::id();
+    let Some(own_session) = stat(own_pid).map(|stat| stat.session) else { return 0 };
+    let deadline = Instant::now() + limit;
     let mut killed = BTreeSet::new();
     loop {
         let wardens = WARDENS.lock().clone();
         let adopted: Vec<u32> = all_processes()
             .into_iter()
-            .filter(|(pid, stat)| stat.parent == me && stat.session != my_session && !wardens.contains(pid))
+            .filter(|(pid, stat)| stat.parent == own_pid && stat.session != own_session && !wardens.contains(pid))
             .map(|(pid, _)| pid)
             .collect();
-        if adopted.is_empty() || Instant::now() > until {
+        if adopted.is_empty() || Instant::now() > deadline {
             return killed.len();
         }
         for pid in adopted {
@@ -162,15 +162,15 @@ pub(crate) fn started(pid: u32) -> Option<u64> {
     stat(pid).map(|stat| stat.started)
 }
 
-/// Kills a process that is not the caller's child. Returns whether the process exited before the deadline `until`.
-pub(crate) fn kill_unrelated(pid: u32, started_at: u64, until: Instant) -> bool {
+/// Kills a process that is not the caller's child. Returns whether the process exited before `deadline`.
+pub(crate) fn kill_unrelated(pid: u32, started_at: u64, deadline: Instant) -> bool {
     while started(pid) == Some(started_at) && stat(pid).is_some_and(|stat| stat.state != 'Z') {
         match kill(Pid::from_raw(pid as i32), Signal::SIGKILL) {
             Ok(()) => {}
             Err(Errno::ESRCH) => return true,
             Err(_) => return false,
         }
-        if Instant::now() > until {
+        if Instant::now() > deadline {
             return false;
         }
         std::thread::sleep(Duration::from_millis(2));
@@ -184,9 +184,9 @@ mod tests {
 
     #[test]
     fn this_process_is_found_and_running() {
-        let me = std::process::id();
-        assert_eq!(running_among(vec![me, u32::MAX >> 1]), [me]);
-        assert!(started(me).is_some());
-        assert!(descendants_of(stat(me).unwrap().parent).contains(&me));
+        let own_pid = std::process::id();
+        assert_eq!(running_among(vec![own_pid, u32::MAX >> 1]), [own_pid]);
+        assert!(started(own_pid).is_some());
+        assert!(descendants_of(stat(own_pid).unwrap().parent).contains(&own_pid));
     }
 }

@@ -23,7 +23,7 @@ use tokio::io::Interest;
 pub(super) type Id = u64;
 
 /// The number of file descriptors in a spawn request: standard input, output and error.
-const DESCRIPTORS: usize = 3;
+const DESCRIPTOR_COUNT: usize = 3;
 /// The maximum message size in bytes. It is ample for a spawn request, and several messages fit in the socket buffer.
 const MAX_MESSAGE_BYTES: usize = 32 * 1024;
 /// The size of the socket's buffers. The default of macOS is smaller than one message of the maximum size.
@@ -119,13 +119,13 @@ impl fmt::Display for Exit {
 
 /// Creates the socket pair. Neither end is inherited by child processes unless it is passed on explicitly.
 pub(super) fn pair() -> io::Result<(UnixStream, UnixStream)> {
-    let (one, other) = UnixStream::pair()?;
-    for end in [&one, &other] {
+    let (first, second) = UnixStream::pair()?;
+    for end in [&first, &second] {
         end.set_nonblocking(true)?;
         sockopt::set_socket_send_buffer_size(end, BUFFER_BYTES)?;
         sockopt::set_socket_recv_buffer_size(end, BUFFER_BYTES)?;
     }
-    Ok((one, other))
+    Ok((first, second))
 }
 
 /// Wraps one end of [`pair`]. Must be called in a tokio runtime.
@@ -152,7 +152,7 @@ impl Sender {
             ));
         }
         let send = || {
-            let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTORS))];
+            let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTOR_COUNT))];
             let mut ancillary = SendAncillaryBuffer::new(&mut space);
             if !descriptors.is_empty() && !ancillary.push(SendAncillaryMessage::ScmRights(descriptors)) {
                 return Err(io::Error::new(
@@ -164,7 +164,7 @@ impl Sender {
             Ok(rustix::net::sendmsg(&self.socket, &[IoSlice::new(&text)], &mut ancillary, SendFlags::empty())?)
         };
         if self.socket.async_io(Interest::WRITABLE, send).await? < text.len() {
-            self.shut();
+            self.shutdown();
             return Err(io::Error::new(
                 io::ErrorKind::WriteZero,
                 "the socket between the lab and the process supervisor is full, because the receiver stopped reading",
@@ -174,7 +174,7 @@ impl Sender {
     }
 
     /// Closes the connection in both directions.
-    pub(super) fn shut(&self) {
+    pub(super) fn shutdown(&self) {
         // Closing fails only if the other side is already gone.
         let _ = rustix::net::shutdown(&self.socket, Shutdown::Both);
     }
@@ -198,14 +198,14 @@ impl Receiver {
             }
             let Receiver { socket, bytes, descriptors } = self;
             let receive = || {
-                let mut part = [0; 4096];
-                let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTORS))];
+                let mut chunk = [0; 4096];
+                let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTOR_COUNT))];
                 let mut ancillary = RecvAncillaryBuffer::new(&mut space);
-                let mut buffers = [IoSliceMut::new(&mut part)];
+                let mut buffers = [IoSliceMut::new(&mut chunk)];
                 let length = rustix::net::recvmsg(&*socket, &mut buffers, &mut ancillary, RecvFlags::empty())?.bytes;
                 for message in ancillary.drain() {
-                    if let RecvAncillaryMessage::ScmRights(some) = message {
-                        for descriptor in some {
+                    if let RecvAncillaryMessage::ScmRights(received) = message {
+                        for descriptor in received {
                             // macOS cannot set this flag while receiving. No child can inherit the descriptor in
                             // between, because the warden starts its children on this thread.
                             fcntl_setfd(&descriptor, FdFlags::CLOEXEC)?;
@@ -213,7 +213,7 @@ impl Receiver {
                         }
                     }
                 }
-                bytes.extend_from_slice(&part[..length]);
+                bytes.extend_from_slice(&chunk[..length]);
                 Ok(length)
             };
             match socket.async_io(Interest::READABLE, receive).await {
@@ -226,7 +226,7 @@ impl Receiver {
     }
 
     /// The file descriptors of the message that was just received.
-    pub(super) fn descriptors(&mut self) -> io::Result<[OwnedFd; DESCRIPTORS]> {
+    pub(super) fn descriptors(&mut self) -> io::Result<[OwnedFd; DESCRIPTOR_COUNT]> {
         let missing =
             || io::Error::new(io::ErrorKind::InvalidData, "a socket message arrived without its file descriptors");
         let mut next = || self.descriptors.pop_front().ok_or_else(missing);
@@ -247,7 +247,7 @@ mod tests {
         let (sender, _) = open(one).unwrap();
         let (_, mut receiver) = open(other).unwrap();
         let file = File::open("/dev/null").unwrap();
-        sender.send(&7, &[file.as_fd(); DESCRIPTORS]).await.unwrap();
+        sender.send(&7, &[file.as_fd(); DESCRIPTOR_COUNT]).await.unwrap();
         assert_eq!(receiver.receive().await.unwrap(), Some(7));
         for descriptor in receiver.descriptors().unwrap() {
             assert_eq!(rustix::io::fcntl_getfd(descriptor).unwrap(), FdFlags::CLOEXEC);

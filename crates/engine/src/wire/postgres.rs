@@ -14,26 +14,38 @@ pub struct ServerError {
 /// Reads a client's first packet, which has no tag. Returns the settings of a startup message, as pairs of strings, or
 /// `None` for another packet, such as a request for encryption.
 pub fn startup<'a>(input: &mut Cursor<'a>) -> Result<Option<Cursor<'a>>, ParseError> {
-    let mut body = body(input, usize::MAX)?;
+    let mut body = read_body(input, usize::MAX)?;
     let major_version = body.int(4).map_err(|_| ParseError::Invalid)? >> 16;
     Ok((major_version == 3).then_some(body))
 }
 
 /// Reads a message, and returns its tag and body. A message that announces more than `max_bytes` is invalid.
 pub fn message<'a>(input: &mut Cursor<'a>, max_bytes: usize) -> Result<(u8, Cursor<'a>), ParseError> {
-    Ok((input.bytes(1)?[0], body(input, max_bytes)?))
+    Ok((input.bytes(1)?[0], read_body(input, max_bytes)?))
 }
 
 /// Reads a length-prefixed message and returns its body. The length includes its own four bytes.
-fn body<'a>(input: &mut Cursor<'a>, max_bytes: usize) -> Result<Cursor<'a>, ParseError> {
-    let length = usize::try_from(input.int(4)?).ok().filter(|length| (4..=max_bytes).contains(length));
-    input.bytes(length.ok_or(ParseError::Invalid)? - 4).map(Cursor)
+fn read_body<'a>(input: &mut Cursor<'a>, max_bytes: usize) -> Result<Cursor<'a>, ParseError> {
+    let length = usize::try_from(input.int(4)?).map_err(|_| ParseError::Invalid)?;
+    if !(4..=max_bytes).contains(&length) {
+        return Err(ParseError::Invalid);
+    }
+    input.bytes(length - 4).map(Cursor)
 }
 
 /// Reads the parameters of `Bind` or the columns of `DataRow`. `None` stands for NULL.
 pub fn values<'a>(body: &mut Cursor<'a>) -> Result<Vec<Option<&'a [u8]>>, ParseError> {
     let count = body.int(2)?;
-    (0..count).map(|_| usize::try_from(body.int(4)?).ok().map(|length| body.bytes(length)).transpose()).collect()
+    let mut values = Vec::new();
+    for _ in 0..count {
+        let value = match usize::try_from(body.int(4)?) {
+            Ok(length) => Some(body.bytes(length)?),
+            // A negative length stands for NULL.
+            Err(_) => None,
+        };
+        values.push(value);
+    }
+    Ok(values)
 }
 
 /// Reads the body of an `ErrorResponse` or a `NoticeResponse`.

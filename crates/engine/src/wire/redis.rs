@@ -21,10 +21,10 @@ pub enum RespItem<'a> {
 /// Reads one value, and passes its items to `visit` in order. List elements are counted but not stored, so deeply
 /// nested lists use no extra memory.
 pub fn value<'a>(input: &mut Cursor<'a>, mut visit: impl FnMut(RespItem<'a>)) -> Result<(), ParseError> {
-    let mut missing = 1_usize;
-    while missing > 0 {
+    let mut items_left = 1_usize;
+    while items_left > 0 {
         let item = item(input)?;
-        missing = (missing - 1).saturating_add(match item {
+        items_left = (items_left - 1).saturating_add(match item {
             RespItem::List(values) => values,
             RespItem::Map(pairs) => pairs.saturating_mul(2),
             _ => 0,
@@ -38,7 +38,7 @@ pub fn item<'a>(input: &mut Cursor<'a>) -> Result<RespItem<'a>, ParseError> {
     let (kind, line) = input.until(b"\r\n")?.split_first().ok_or(ParseError::Invalid)?;
     let number = str::from_utf8(line).ok().and_then(|text| text.parse::<i64>().ok()).ok_or(ParseError::Invalid);
     let length = number.and_then(|number| usize::try_from(number).map_err(|_| ParseError::Invalid));
-    let mut bulk = || {
+    let mut read_bulk_string = || {
         let bytes = input.bytes(length?)?;
         input.bytes(2).map(|_crlf| bytes)
     };
@@ -47,9 +47,9 @@ pub fn item<'a>(input: &mut Cursor<'a>) -> Result<RespItem<'a>, ParseError> {
         b'_' => RespItem::Nil,
         b'$' | b'*' if number == Ok(-1) => RespItem::Nil,
         b'+' => RespItem::Text(line),
-        b'$' | b'=' => RespItem::Text(bulk()?),
+        b'$' | b'=' => RespItem::Text(read_bulk_string()?),
         b'-' => RespItem::Error(line),
-        b'!' => RespItem::Error(bulk()?),
+        b'!' => RespItem::Error(read_bulk_string()?),
         b'#' | b',' | b'(' => RespItem::Other(line),
         b'*' | b'~' | b'>' => RespItem::List(length?),
         b'%' => RespItem::Map(length?),

@@ -13,14 +13,14 @@ pub(super) enum CheckFailure {
     /// A request got a wrong answer, or none.
     #[error(
         "{text}\n    replica:  {replica}\n    sent:     {sent}\n    received: {received}\n    expected: {expected}{}",
-        quote(.output)
+        quote_output(.output)
     )]
     Answer { text: String, replica: char, sent: String, received: String, expected: String, output: Vec<String> },
 }
 
 impl CheckFailure {
     /// Adds what further tries have shown about a wrong answer.
-    pub(super) fn followed_by(mut self, sentence: &str) -> CheckFailure {
+    pub(super) fn with_sentence(mut self, sentence: &str) -> CheckFailure {
         if let CheckFailure::Answer { text, .. } = &mut self {
             *text = format!("{text} {sentence}");
         }
@@ -28,6 +28,6 @@ impl CheckFailure {
     }
 }
 
-fn quote(output: &[String]) -> String {
+fn quote_output(output: &[String]) -> String {
     output.iter().map(|line| format!("\n    output:   {line}")).collect()
 }

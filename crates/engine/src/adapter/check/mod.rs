@@ -27,13 +27,13 @@ use crate::text::shortened;
 use crate::warden::processes;
 
 /// A lease that is long enough not to expire during the check.
-const LONG_MS: u64 = 30_000;
-const SHORT_MS: u64 = 1000;
+const LONG_LEASE_MS: u64 = 30_000;
+const SHORT_LEASE_MS: u64 = 1000;
 /// How long ZooKeeper may take to end a killed holder's session. The matrix waits as long after a crash.
-const SESSION_MS: u64 = 12_000;
-const NOT_FREE: &str = "Replica A could not acquire the lock again, although it was free.";
-const GRANTED: &str = r#"{"granted":true}"#;
-const REFUSED: &str = r#"{"granted":false}"#;
+const SESSION_END_TIMEOUT_MS: u64 = 12_000;
+const FREE_LOCK_REFUSED_TEXT: &str = "Replica A could not acquire the lock again, although it was free.";
+const GRANTED_JSON: &str = r#"{"granted":true}"#;
+const REFUSED_JSON: &str = r#"{"granted":false}"#;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct CheckReport {
@@ -56,14 +56,23 @@ pub fn main() -> ExitCode {
     let run = || -> std::io::Result<String> {
         let mut line = String::new();
         std::io::stdin().read_line(&mut line)?;
-        let (program, addresses, for_reading) = serde_json::from_str(&line)?;
+        let (program, addresses, checker_addresses) = serde_json::from_str(&line)?;
         let mut report = CheckReport::default();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let checked = runtime.block_on(report.check(&program, &addresses, &for_reading));
-        report.failure = checked.err().map(|mistake| mistake.to_string());
+        let result = runtime.block_on(report.check(&program, &addresses, &checker_addresses));
+        report.failure = result.err().map(|mistake| mistake.to_string());
         Ok(serde_json::to_string(&report)?)
     };
-    run().map(output::line).map_err(output::error).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+    match run() {
+        Ok(report_json) => {
+            output::line(report_json);
+            ExitCode::SUCCESS
+        }
+        Err(error) => {
+            output::error(error);
+            ExitCode::FAILURE
+        }
+    }
 }
 
 impl CheckReport {
@@ -76,81 +85,83 @@ impl CheckReport {
         &mut self,
         program: &AdapterProgram,
         addresses: &Addresses,
-        for_reading: &Addresses,
+        checker_addresses: &Addresses,
     ) -> Result<(), CheckFailure> {
         let mut a = CheckClient::start('A', program, addresses).await?;
-        self.profile = profile(&a)?;
-        if let Some(store) = self.coordinator().filter(|store| !for_reading.ports.contains_key(store)) {
+        self.profile = profile_from_hello(&a)?;
+        if let Some(store) = self.coordinator().filter(|store| !checker_addresses.ports.contains_key(store)) {
             return Err(CheckFailure::NoStore(store));
         }
         let mut b = CheckClient::start('B', program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
 
-        let asked_us = now_us();
-        let first = a.acquire(LONG_MS, 0).await?;
-        if first.success != Some(true) {
-            return Err(a.mistake("Replica A did not get the lock, although it was free.", GRANTED));
+        let acquire_sent_us = now_us();
+        let first_grant = a.acquire(LONG_LEASE_MS, 0).await?;
+        if first_grant.success != Some(true) {
+            return Err(a.wrong_answer("Replica A did not get the lock, although it was free.", GRANTED_JSON));
         }
         self.passed.push("A acquires the free lock".to_owned());
-        if let Some(mistake) = unknown_field(&a) {
-            self.note(mistake);
+        if let Some(mistake) = find_unknown_field(&a) {
+            self.record_problem(mistake);
         }
-        self.profile.has_lease = !first.never_expires;
-        self.profile.has_deadline = first.valid_until_ms.is_some();
-        self.profile.has_fence = first.fence.is_some();
-        let first_token = self.stored_token(for_reading).await;
+        self.profile.has_lease = !first_grant.never_expires;
+        self.profile.has_deadline = first_grant.valid_until_ms.is_some();
+        self.profile.has_fence = first_grant.fence.is_some();
+        let first_token = self.stored_token(checker_addresses).await;
         let restart = async || CheckClient::start('B', program, addresses).await;
         if let Some(two_holders) = self.check_busy(&mut b, restart).await? {
             // The later steps would fail too, and each would name a cause that it cannot know.
             self.problems.push(format!("{two_holders}\nThe check left out the steps that need a single holder."));
-            self.ignore_key_if_unchanged(first_token, for_reading).await;
+            self.ignore_key_if_unchanged(first_token, checker_addresses).await;
             b.release().await?;
             a.release().await?;
             self.check_exit(a, b).await;
             return Ok(());
         }
 
-        let renewed = a.renew(LONG_MS).await?;
-        let mistake = a.mistake("Replica A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
-        self.expect(renewed.success == Some(true) || renewed.is_unsupported, "A answers renew", mistake);
+        let renewed = a.renew(LONG_LEASE_MS).await?;
+        let mistake =
+            a.wrong_answer("Replica A could not renew its own lock.", r#"{"held":true} or {"unsupported":true}"#);
+        self.record_check(renewed.success == Some(true) || renewed.is_unsupported, "A answers renew", mistake);
         let releasing_us = now_us();
         let released = a.release().await?;
         let release_us = releasing_us..now_us();
-        let mistake = a.mistake("Replica A could not release its own lock.", r#"{"released":true}"#);
-        self.expect(released.success != Some(false) && !released.is_error, "A releases the lock", mistake);
+        let mistake = a.wrong_answer("Replica A could not release its own lock.", r#"{"released":true}"#);
+        self.record_check(released.success != Some(false) && !released.is_error, "A releases the lock", mistake);
 
-        let mut second = b.acquire(LONG_MS, 0).await?;
-        if second.success == Some(true) {
+        let mut second_grant = b.acquire(LONG_LEASE_MS, 0).await?;
+        if second_grant.success == Some(true) {
             self.passed.push("B acquires the released lock".to_owned());
         } else {
-            let refusal = b.mistake(handover::LATE, GRANTED);
-            second = b.acquire(LONG_MS, SHORT_MS).await?;
-            if second.success != Some(true) {
-                let mistake = b.mistake(handover::KEPT, GRANTED);
+            let refusal = b.wrong_answer(handover::LATE_HANDOVER_TEXT, GRANTED_JSON);
+            second_grant = b.acquire(LONG_LEASE_MS, SHORT_LEASE_MS).await?;
+            if second_grant.success != Some(true) {
+                let mistake = b.wrong_answer(handover::LOCK_KEPT_TEXT, GRANTED_JSON);
                 // After an error, it may be B's client that fails.
-                if second.success == Some(false) {
-                    let expiry_us = asked_us + 1000 * first.lease_ms.unwrap_or(LONG_MS).min(LONG_MS);
+                if second_grant.success == Some(false) {
+                    let expiry_us =
+                        acquire_sent_us + 1000 * first_grant.lease_ms.unwrap_or(LONG_LEASE_MS).min(LONG_LEASE_MS);
                     let is_freed_before_expiry = handover::is_freed_before(&mut b, expiry_us).await?;
                     self.kept = Some(UnreleasedLock { release_us, is_freed_before_expiry });
                 }
                 return Err(mistake);
             }
-            self.note(refusal);
+            self.record_problem(refusal);
         }
-        if let Some(fence) = first.fence {
-            let mistake = b.mistake(
+        if let Some(fence) = first_grant.fence {
+            let mistake = b.wrong_answer(
                 "The fence (fencing token) of the second grant is not higher than that of the first.",
                 &format!("a \"fence\" above {fence}"),
             );
-            self.expect(second.fence > first.fence, "the fence grows", mistake);
+            self.record_check(second_grant.fence > first_grant.fence, "the fence grows", mistake);
         }
-        self.ignore_key_if_unchanged(first_token, for_reading).await;
+        self.ignore_key_if_unchanged(first_token, checker_addresses).await;
         b.release().await?;
         let restart = async || CheckClient::start('A', program, addresses).await;
-        if second.never_expires {
+        if second_grant.never_expires {
             self.check_session(&mut a, &mut b, restart).await?;
         } else {
-            if !second.renews {
+            if !second_grant.renews {
                 self.check_expiry(&mut a, &mut b).await?;
             }
             self.check_self_renewed_expiry(&mut a, &mut b, restart).await?;
@@ -158,18 +169,18 @@ impl CheckReport {
         if self.profile.several_locks {
             match several::check(&mut a, &mut b).await? {
                 None => self.passed.push("A holds two locks at once, and releases them one by one".to_owned()),
-                Some(mistake) => self.note(mistake),
+                Some(mistake) => self.record_problem(mistake),
             }
         }
         self.check_exit(a, b).await;
         Ok(())
     }
 
-    fn expect(&mut self, holds: bool, passed: &str, mistake: CheckFailure) {
-        if holds { self.passed.push(passed.to_owned()) } else { self.note(mistake) }
+    fn record_check(&mut self, has_passed: bool, description: &str, mistake: CheckFailure) {
+        if has_passed { self.passed.push(description.to_owned()) } else { self.record_problem(mistake) }
     }
 
-    fn note(&mut self, mistake: CheckFailure) {
+    fn record_problem(&mut self, mistake: CheckFailure) {
         self.problems.push(mistake.to_string());
     }
 
@@ -208,30 +219,33 @@ impl CheckReport {
         b: &mut CheckClient,
         restart: impl AsyncFn() -> Result<CheckClient, CheckFailure>,
     ) -> Result<Option<CheckFailure>, CheckFailure> {
-        let granted = b.acquire(LONG_MS, 0).await?.success;
+        let granted = b.acquire(LONG_LEASE_MS, 0).await?.success;
         if granted == Some(true) {
-            return Ok(Some(b.mistake("The lock had two holders: replica B got it while replica A held it.", REFUSED)));
+            return Ok(Some(
+                b.wrong_answer("The lock had two holders: replica B got it while replica A held it.", REFUSED_JSON),
+            ));
         }
-        let mistake = b.mistake("Replica B's acquire was not refused, although replica A held the lock.", REFUSED);
-        self.expect(granted == Some(false), "B is refused while A holds the lock", mistake);
-        let began = Instant::now();
-        let waited = b.acquire(LONG_MS, SHORT_MS).await;
-        if b.hangs {
+        let mistake =
+            b.wrong_answer("Replica B's acquire was not refused, although replica A held the lock.", REFUSED_JSON);
+        self.record_check(granted == Some(false), "B is refused while A holds the lock", mistake);
+        let wait_started = Instant::now();
+        let wait_result = b.acquire(LONG_LEASE_MS, SHORT_LEASE_MS).await;
+        if b.has_timed_out {
             let text = "Replica B went on waiting for the busy lock long after wait_ms had passed. Pass wait_ms to the \
                 library, in its unit. If the adapter does that, the library ignores its time limit.";
-            self.note(b.mistake(text, &format!("{REFUSED} after about {SHORT_MS} ms")));
+            self.record_problem(b.wrong_answer(text, &format!("{REFUSED_JSON} after about {SHORT_LEASE_MS} ms")));
             b.adapter.kill().await;
             *b = restart().await?;
             return Ok(None);
         }
-        if waited?.success == Some(true) {
+        if wait_result?.success == Some(true) {
             let text = "The lock had two holders: replica B got it by waiting, while replica A still held it.";
-            return Ok(Some(b.mistake(text, REFUSED)));
+            return Ok(Some(b.wrong_answer(text, REFUSED_JSON)));
         }
-        if began.elapsed() < Duration::from_millis(SHORT_MS / 3) {
-            return Err(b.mistake(
+        if wait_started.elapsed() < Duration::from_millis(SHORT_LEASE_MS / 3) {
+            return Err(b.wrong_answer(
                 "Replica B gave up at once on a busy lock. The adapter must retry until wait_ms has passed.",
-                &format!("{REFUSED} after about {SHORT_MS} ms"),
+                &format!("{REFUSED_JSON} after about {SHORT_LEASE_MS} ms"),
             ));
         }
         self.passed.push("B keeps trying for wait_ms".to_owned());
@@ -246,13 +260,13 @@ impl CheckReport {
         b: &mut CheckClient,
         restart: impl AsyncFn() -> Result<CheckClient, CheckFailure>,
     ) -> Result<(), CheckFailure> {
-        if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
-            self.note(a.mistake(NOT_FREE, GRANTED));
+        if a.acquire(SHORT_LEASE_MS, 0).await?.success != Some(true) {
+            self.record_problem(a.wrong_answer(FREE_LOCK_REFUSED_TEXT, GRANTED_JSON));
             return Ok(());
         }
         a.adapter.kill().await;
-        let wait_ms = if self.coordinator().is_some() { SESSION_MS } else { 4 * SHORT_MS };
-        self.outlives_holder = b.acquire(LONG_MS, wait_ms).await?.success != Some(true);
+        let wait_ms = if self.coordinator().is_some() { SESSION_END_TIMEOUT_MS } else { 4 * SHORT_LEASE_MS };
+        self.outlives_holder = b.acquire(LONG_LEASE_MS, wait_ms).await?.success != Some(true);
         if !self.outlives_holder {
             self.passed.push("the lock ends with its holder's session".to_owned());
             b.release().await?;
@@ -273,18 +287,18 @@ impl CheckReport {
             (0, "acquire", "a killed holder's lease expires"),
             (1, "the library's renewal", "a lease that the library has renewed expires too"),
         ] {
-            let grant = a.acquire_with_renewal(SHORT_MS).await?;
+            let grant = a.acquire_with_renewal(SHORT_LEASE_MS).await?;
             if grant.success != Some(true) {
                 // The library may refuse renewal, or so short a lease with it. The matrix tests the expiry too.
                 return Ok(());
             }
-            let lease_ms = grant.lease_ms.unwrap_or(SHORT_MS);
-            if !grant.renews || lease_ms > 2 * SHORT_MS {
+            let lease_ms = grant.lease_ms.unwrap_or(SHORT_LEASE_MS);
+            if !grant.renews || lease_ms > 2 * SHORT_LEASE_MS {
                 return a.release().await.map(drop);
             }
             tokio::time::sleep(Duration::from_millis(held_for_leases * lease_ms)).await;
             a.adapter.kill().await;
-            let has_expired = self.takes_over(b, op, passed).await?;
+            let has_expired = self.check_takeover(b, op, passed).await?;
             *a = restart().await?;
             if !has_expired {
                 break;
@@ -295,49 +309,49 @@ impl CheckReport {
     }
 
     async fn check_expiry(&mut self, a: &mut CheckClient, b: &mut CheckClient) -> Result<(), CheckFailure> {
-        let short = a.acquire(SHORT_MS, 0).await?;
-        if short.success != Some(true) {
-            return Err(a.mistake(NOT_FREE, GRANTED));
+        let short_grant = a.acquire(SHORT_LEASE_MS, 0).await?;
+        if short_grant.success != Some(true) {
+            return Err(a.wrong_answer(FREE_LOCK_REFUSED_TEXT, GRANTED_JSON));
         }
-        if short.lease_ms > Some(2 * SHORT_MS) {
+        if short_grant.lease_ms > Some(2 * SHORT_LEASE_MS) {
             // Skip the expiry test: the library's shortest lease is too long to wait for.
             return a.release().await.map(drop);
         }
         // Test the expiry before any renewal, which would repair a wrong expiry of acquire.
-        if !self.takes_over(b, "acquire", "B takes over an expired lease").await? {
+        if !self.check_takeover(b, "acquire", "B takes over an expired lease").await? {
             return a.release().await.map(drop);
         }
-        if a.renew(SHORT_MS).await?.success == Some(true) {
+        if a.renew(SHORT_LEASE_MS).await?.success == Some(true) {
             let text = "Replica A renewed the lock while B held it. Renew only if the store still has your own token.";
-            self.note(a.mistake(text, r#"{"held":false}"#));
+            self.record_problem(a.wrong_answer(text, r#"{"held":false}"#));
         }
         a.release().await?;
-        let is_kept = a.acquire(LONG_MS, 0).await?.success != Some(true);
+        let is_kept = a.acquire(LONG_LEASE_MS, 0).await?.success != Some(true);
         let text = "After replica A's lease had expired, its late release freed B's lock. Release only if the store \
             still has your own token.";
-        self.expect(is_kept, "A's late release leaves B's lock alone", a.mistake(text, REFUSED));
+        self.record_check(is_kept, "A's late release leaves B's lock alone", a.wrong_answer(text, REFUSED_JSON));
         if !is_kept {
             a.release().await?;
         }
         b.release().await?;
 
-        if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
-            return Err(a.mistake(NOT_FREE, GRANTED));
+        if a.acquire(SHORT_LEASE_MS, 0).await?.success != Some(true) {
+            return Err(a.wrong_answer(FREE_LOCK_REFUSED_TEXT, GRANTED_JSON));
         }
-        self.check_renewal(a, b, Duration::from_millis(short.lease_ms.unwrap_or(SHORT_MS))).await?;
-        if self.takes_over(b, "renew", "a renewed lease expires too").await? {
+        self.check_renewal(a, b, Duration::from_millis(short_grant.lease_ms.unwrap_or(SHORT_LEASE_MS))).await?;
+        if self.check_takeover(b, "renew", "a renewed lease expires too").await? {
             b.release().await?;
         }
         a.release().await.map(drop)
     }
 
     /// Checks that B gets the lock when the short lease has ended that A's request `op` asked for.
-    async fn takes_over(&mut self, b: &mut CheckClient, op: &str, passed: &str) -> Result<bool, CheckFailure> {
-        let mut has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+    async fn check_takeover(&mut self, b: &mut CheckClient, op: &str, passed: &str) -> Result<bool, CheckFailure> {
+        let mut has_expired = b.acquire(LONG_LEASE_MS, 4 * SHORT_LEASE_MS).await?.success == Some(true);
         // Some libraries compare the age of the holder's row with the lease of the one who asks.
-        if !has_expired && b.acquire(SHORT_MS, 0).await?.success == Some(true) {
+        if !has_expired && b.acquire(SHORT_LEASE_MS, 0).await?.success == Some(true) {
             b.release().await?;
-            has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
+            has_expired = b.acquire(LONG_LEASE_MS, 4 * SHORT_LEASE_MS).await?.success == Some(true);
         }
         // Redis has no sessions, so a lock there that never expires is a bug.
         let exception = match self.profile.info().uses {
@@ -348,7 +362,7 @@ impl CheckReport {
             "Replica A's lease of one second did not expire. Check that {op} sets the expiry, and in the unit that the \
              store expects. If the library chooses a longer lease, report that as \"lease_ms\".{exception}"
         );
-        self.expect(has_expired, passed, b.mistake(&text, GRANTED));
+        self.record_check(has_expired, passed, b.wrong_answer(&text, GRANTED_JSON));
         Ok(has_expired)
     }
 
@@ -360,17 +374,17 @@ impl CheckReport {
         lease: Duration,
     ) -> Result<(), CheckFailure> {
         for _ in 0..4 {
-            let asked = Instant::now();
-            if a.renew(SHORT_MS).await?.success != Some(true) {
+            let renewal_sent = Instant::now();
+            if a.renew(SHORT_LEASE_MS).await?.success != Some(true) {
                 return Ok(());
             }
             tokio::time::sleep(lease / 3).await;
-            if b.acquire(LONG_MS, 0).await?.success == Some(true) {
+            if b.acquire(LONG_LEASE_MS, 0).await?.success == Some(true) {
                 // Report a problem only if the renewed lease is still valid. On a busy machine, it may have expired.
-                if asked.elapsed() < lease {
+                if renewal_sent.elapsed() < lease {
                     let text = "Replica B got the lock right after replica A had renewed it. Renew must extend the \
                         lease in the store.";
-                    self.note(b.mistake(text, REFUSED));
+                    self.record_problem(b.wrong_answer(text, REFUSED_JSON));
                 }
                 return b.release().await.map(drop);
             }
@@ -402,18 +416,18 @@ impl CheckReport {
 }
 
 /// Reports an unknown field in the answer to `acquire`. A misspelt field would otherwise be silently ignored.
-fn unknown_field(client: &CheckClient) -> Option<CheckFailure> {
+fn find_unknown_field(client: &CheckClient) -> Option<CheckFailure> {
     const FIELDS: [&str; 7] = ["granted", "valid_until_ms", "fence", "lease_ms", "renews", "reason", "error"];
     let grant: serde_json::Map<_, _> = serde_json::from_str(&client.received).ok()?;
     let name = shortened(grant.keys().find(|name| !FIELDS.contains(&name.as_str()))?, 80);
-    Some(client.mistake(
+    Some(client.wrong_answer(
         &format!("The answer to acquire has the unknown field {name:?}. Valid fields: {}.", FIELDS.join(", ")),
-        GRANTED,
+        GRANTED_JSON,
     ))
 }
 
 /// Builds the lock's [`AdapterProfile`] from the adapter's answer to the `hello` request.
-fn profile(client: &CheckClient) -> Result<AdapterProfile, CheckFailure> {
+fn profile_from_hello(client: &CheckClient) -> Result<AdapterProfile, CheckFailure> {
     let hello: Value = serde_json::from_str(&client.received).unwrap_or_default();
     let uses: Vec<Endpoint> = serde_json::from_value(hello["uses"].clone()).unwrap_or_default();
     let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();
@@ -424,7 +438,7 @@ fn profile(client: &CheckClient) -> Result<AdapterProfile, CheckFailure> {
     if !is_supported {
         let text = "\"uses\" must list the lock's store: \"postgres\", \"etcd\", \"zookeeper\", \"redis-1\" alone, or \
             all five of \"redis-1\" to \"redis-5\".";
-        return Err(client.mistake(text, expected("hello").1));
+        return Err(client.wrong_answer(text, expected("hello").1));
     }
     let title = shortened(hello["lock"].as_str().unwrap_or("unnamed lock"), 80);
     let key = hello["keys"][0].as_str().filter(|_| !nodes.is_empty()).map(|key| shortened(key, 200));
@@ -433,7 +447,7 @@ fn profile(client: &CheckClient) -> Result<AdapterProfile, CheckFailure> {
         Value::Bool(several) => several,
         _ => {
             let text = "\"several_locks\" must be true or false, without quotes.";
-            return Err(client.mistake(text, r#""several_locks":true"#));
+            return Err(client.wrong_answer(text, r#""several_locks":true"#));
         }
     };
     Ok(AdapterProfile {

@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::{Cursor, MAX_MESSAGE, ParseError, ParsedRequest, Protocol, one_line};
+use super::{Cursor, MAX_MESSAGE_BYTES, ParseError, ParsedRequest, Protocol, one_line};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The most open streams that the decoder follows.
@@ -23,20 +23,22 @@ const END_HEADERS: u8 = 0x4;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
 
-const READS: [&str; 7] = ["Range", "Watch", "LeaseGrant", "LeaseTimeToLive", "MemberList", "Status", "Authenticate"];
+const READ_ONLY_METHODS: [&str; 7] =
+    ["Range", "Watch", "LeaseGrant", "LeaseTimeToLive", "MemberList", "Status", "Authenticate"];
 
 #[derive(Default)]
 pub(super) struct EtcdDecoder {
     has_preface: bool,
-    client: HeaderState,
-    server: HeaderState,
+    client_headers: HeaderState,
+    server_headers: HeaderState,
     streams: HashMap<u32, GrpcStream>,
     /// Messages that are complete, but not yet handed out. One frame may contain several.
     requests: VecDeque<ParsedRequest>,
     /// Each with the number of its request. The streams of a connection overtake each other.
     replies: VecDeque<(u64, String)>,
     request_count: u64,
-    answered: Option<u64>,
+    /// The number of the request that the latest reply belongs to.
+    answered_request: Option<u64>,
 }
 
 /// One direction of the connection, which has its own table of header fields.
@@ -75,7 +77,7 @@ impl Protocol for EtcdDecoder {
             self.has_preface = true;
             return Ok(None);
         }
-        match self.client.read(input)? {
+        match self.client_headers.read_frame(input)? {
             (_, Http2Frame::Headers(_)) if self.streams.len() >= MAX_STREAMS => return Err(ParseError::Invalid),
             (id, Http2Frame::Headers(fields)) => {
                 let path = header(&fields, ":path").unwrap_or_default();
@@ -84,19 +86,21 @@ impl Protocol for EtcdDecoder {
             }
             (id, Http2Frame::Data(bytes)) => {
                 let Some(stream) = self.streams.get_mut(&id) else { return Ok(None) };
-                for message in messages(&mut stream.request_bytes, bytes)? {
+                for message in take_complete_messages(&mut stream.request_bytes, bytes)? {
                     if stream.unanswered.len() >= MAX_UNANSWERED {
                         return Err(ParseError::Invalid);
                     }
                     self.request_count += 1;
                     stream.unanswered.push_back(self.request_count);
-                    let key = crate::wire::printable(key(&stream.method, &message).unwrap_or_default());
+                    let key = crate::wire::printable(request_key(&stream.method, &message).unwrap_or_default());
                     let text = one_line(&format!("{} {key}", stream.method));
-                    self.requests
-                        .push_back(ParsedRequest { text, may_write: !READS.contains(&stream.method.as_str()) });
+                    self.requests.push_back(ParsedRequest {
+                        text,
+                        may_write: !READ_ONLY_METHODS.contains(&stream.method.as_str()),
+                    });
                 }
             }
-            (id, Http2Frame::Reset) => self.close(id, "cancelled"),
+            (id, Http2Frame::Reset) => self.close_stream(id, "cancelled"),
             (_, Http2Frame::Other) => {}
         }
         Ok(None)
@@ -104,36 +108,39 @@ impl Protocol for EtcdDecoder {
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
         if let Some((nth, reply)) = self.replies.pop_front() {
-            self.answered = Some(nth);
+            self.answered_request = Some(nth);
             return Ok(Some(reply));
         }
-        match self.server.read(input)? {
+        match self.server_headers.read_frame(input)? {
             (id, Http2Frame::Headers(fields)) => {
                 if let Some(status) = header(&fields, "grpc-status") {
-                    self.close(id, &format!("error {status} {}", header(&fields, "grpc-message").unwrap_or_default()));
+                    self.close_stream(
+                        id,
+                        &format!("error {status} {}", header(&fields, "grpc-message").unwrap_or_default()),
+                    );
                 }
             }
             (id, Http2Frame::Data(bytes)) => {
                 let Some(stream) = self.streams.get_mut(&id) else { return Ok(None) };
-                for message in messages(&mut stream.reply_bytes, bytes)? {
+                for message in take_complete_messages(&mut stream.reply_bytes, bytes)? {
                     let Some(nth) = stream.unanswered.pop_front() else { break };
-                    self.replies.push_back((nth, result(&stream.method, &message)));
+                    self.replies.push_back((nth, describe_reply(&stream.method, &message)));
                 }
             }
-            (id, Http2Frame::Reset) => self.close(id, "reset"),
+            (id, Http2Frame::Reset) => self.close_stream(id, "reset"),
             (_, Http2Frame::Other) => {}
         }
         Ok(None)
     }
 
-    fn answered(&self) -> Option<u64> {
-        self.answered
+    fn answered_request_number(&self) -> Option<u64> {
+        self.answered_request
     }
 }
 
 impl EtcdDecoder {
     /// Ends a stream, and gives `reply` to each of its unanswered requests.
-    fn close(&mut self, id: u32, reply: &str) {
+    fn close_stream(&mut self, id: u32, reply: &str) {
         let Some(stream) = self.streams.remove(&id) else { return };
         self.replies.extend(stream.unanswered.into_iter().map(|nth| (nth, one_line(reply))));
     }
@@ -149,7 +156,7 @@ impl Default for HeaderState {
 
 impl HeaderState {
     /// Reads one frame, and returns it with the id of its stream.
-    fn read<'a>(&mut self, input: &mut Cursor<'a>) -> Result<(u32, Http2Frame<'a>), ParseError> {
+    fn read_frame<'a>(&mut self, input: &mut Cursor<'a>) -> Result<(u32, Http2Frame<'a>), ParseError> {
         let head = input.bytes(9)?;
         let length = u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize;
         let (kind, flags) = (head[3], head[4]);
@@ -165,7 +172,9 @@ impl HeaderState {
         let frame = match kind {
             DATA => Http2Frame::Data(body),
             RST_STREAM => Http2Frame::Reset,
-            HEADERS | CONTINUATION if self.block.len() + body.len() > MAX_MESSAGE => return Err(ParseError::Invalid),
+            HEADERS | CONTINUATION if self.block.len() + body.len() > MAX_MESSAGE_BYTES => {
+                return Err(ParseError::Invalid);
+            }
             HEADERS | CONTINUATION if flags & END_HEADERS == 0 => {
                 self.block.extend(body);
                 Http2Frame::Other
@@ -185,7 +194,7 @@ fn header(fields: &[(Vec<u8>, Vec<u8>)], name: &str) -> Option<String> {
 }
 
 /// Adds `bytes` to a stream's buffer, and takes the complete gRPC messages out of it.
-fn messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, ParseError> {
+fn take_complete_messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, ParseError> {
     buffer.extend(bytes);
     let mut messages = Vec::new();
     let mut rest = &buffer[..];
@@ -194,7 +203,7 @@ fn messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, ParseErr
         // The first byte says whether the message is compressed.
         match input.bytes(1).and_then(|_| input.sized()) {
             Ok(message) => messages.push(message.to_vec()),
-            Err(ParseError::Incomplete) if rest.len() <= MAX_MESSAGE => break,
+            Err(ParseError::Incomplete) if rest.len() <= MAX_MESSAGE_BYTES => break,
             Err(_) => return Err(ParseError::Invalid),
         }
         rest = input.0;
@@ -204,7 +213,7 @@ fn messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, ParseErr
 }
 
 /// The key of a request that has one. That of a transaction is in its first comparison, or else in its first operation.
-fn key<'a>(method: &str, message: &'a [u8]) -> Option<&'a [u8]> {
+fn request_key<'a>(method: &str, message: &'a [u8]) -> Option<&'a [u8]> {
     let paths: &[&[u64]] = match method {
         "Range" | "Put" | "DeleteRange" | "Lock" | "Unlock" | "Campaign" | "Leader" | "Observe" => &[&[1]],
         "Watch" => &[&[1, 1]],
@@ -212,11 +221,11 @@ fn key<'a>(method: &str, message: &'a [u8]) -> Option<&'a [u8]> {
         "Txn" => &[&[1, 3], &[2, 1, 1], &[2, 2, 1], &[2, 3, 1]],
         _ => &[],
     };
-    paths.iter().find_map(|path| nested(message, path))
+    paths.iter().find_map(|path| nested_field(message, path))
 }
 
 /// The bytes that these field numbers lead to, from the outermost message inwards.
-fn nested<'a>(mut message: &'a [u8], path: &[u64]) -> Option<&'a [u8]> {
+fn nested_field<'a>(mut message: &'a [u8], path: &[u64]) -> Option<&'a [u8]> {
     for number in path {
         let ProtobufField::Bytes(inner) = field(message, *number)? else { return None };
         message = inner;
@@ -225,7 +234,7 @@ fn nested<'a>(mut message: &'a [u8], path: &[u64]) -> Option<&'a [u8]> {
 }
 
 /// Says what a reply means for a lock.
-fn result(method: &str, message: &[u8]) -> String {
+fn describe_reply(method: &str, message: &[u8]) -> String {
     let number = |number| match field(message, number) {
         Some(ProtobufField::Integer(value)) => value,
         _ => 0,

@@ -26,11 +26,10 @@ use crate::text::shortened;
 use crate::wire::{Cursor, ParseError};
 
 /// The decoder stops decoding a connection if it has to buffer more than this many bytes.
-const MAX_MESSAGE: usize = 256 << 10;
-/// Of a longer message of Postgres or value of Redis, the rest is skipped.
-const HEAD_BYTES: usize = 128 << 10;
-/// How much of a request the log shows.
-const REQUEST_CHARS: usize = 1500;
+const MAX_MESSAGE_BYTES: usize = 256 << 10;
+/// How much of a Postgres message or a Redis value is decoded. The rest is skipped.
+const MAX_DECODED_BYTES: usize = 128 << 10;
+const MAX_LOGGED_REQUEST_CHARS: usize = 1500;
 
 /// A request or a reply as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +39,7 @@ pub struct Decoded {
     pub text: String,
     /// Whether a `hold` fault starts to block the connection at this request, by holding back the request or its reply.
     pub is_held: bool,
-    pub(super) target: Option<FallibleSpan>,
+    pub(super) fallible_span: Option<FallibleSpan>,
 }
 
 /// The first command of a request that can be made to fail, and where it is among all that the client has sent.
@@ -83,7 +82,7 @@ trait Protocol {
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError>;
 
     /// The number of the request that the latest reply belongs to, if the store may answer out of order.
-    fn answered(&self) -> Option<u64> {
+    fn answered_request_number(&self) -> Option<u64> {
         None
     }
 
@@ -98,7 +97,7 @@ trait Protocol {
     }
 
     /// Whether the rest of a long message from the store is still to come.
-    fn skips_a_reply(&self) -> bool {
+    fn is_skipping_reply(&self) -> bool {
         false
     }
 }
@@ -122,19 +121,18 @@ pub(super) struct Decoder {
     protocol: Option<Box<dyn Protocol>>,
     /// Bytes that are not decoded yet: index 0 for requests, index 1 for replies.
     unread: [Vec<u8>; 2],
-    requests: u64,
-    replies: u64,
+    request_count: u64,
+    reply_count: u64,
     /// The sequence number of the latest request that a `hold` fault catches.
-    last_held: u64,
-    on_link: RequestCounter,
-    /// How many bytes the client has sent.
-    sent: usize,
-    /// Of the request that is being read.
-    target: Option<FallibleSpan>,
+    last_held_request: u64,
+    link_counter: RequestCounter,
+    bytes_sent: usize,
+    /// The first command that can be made to fail in the request that is being read.
+    fallible_span: Option<FallibleSpan>,
 }
 
 impl Decoder {
-    pub(super) fn new(endpoint: Endpoint, on_link: RequestCounter) -> Decoder {
+    pub(super) fn new(endpoint: Endpoint, link_counter: RequestCounter) -> Decoder {
         let protocol: Option<Box<dyn Protocol>> = match endpoint {
             Endpoint::Postgres => Some(Box::<postgres::PostgresDecoder>::default()),
             Endpoint::Etcd => Some(Box::<etcd::EtcdDecoder>::default()),
@@ -145,29 +143,29 @@ impl Decoder {
         Decoder {
             protocol,
             unread: Default::default(),
-            requests: 0,
-            replies: 0,
-            last_held: 0,
-            on_link,
-            sent: 0,
-            target: None,
+            request_count: 0,
+            reply_count: 0,
+            last_held_request: 0,
+            link_counter,
+            bytes_sent: 0,
+            fallible_span: None,
         }
     }
 
     /// Whether a request that a `hold` fault catches is still unanswered. The fault blocks this connection only while
     /// that is true.
     pub(super) fn has_held_request(&self) -> bool {
-        self.last_held > self.replies
+        self.last_held_request > self.reply_count
     }
 
     pub(super) fn is_between_replies(&self) -> bool {
-        self.protocol.as_ref().is_none_or(|protocol| self.unread[1].is_empty() && !protocol.skips_a_reply())
+        self.protocol.as_ref().is_none_or(|protocol| self.unread[1].is_empty() && !protocol.is_skipping_reply())
     }
 
     /// Buffers `bytes` and returns the messages that are now complete.
     pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], rules: &LinkRules) -> Vec<Decoded> {
         if direction == Direction::Request {
-            self.sent += bytes.len();
+            self.bytes_sent += bytes.len();
         }
         let side = usize::from(direction == Direction::Reply);
         let unread = [&std::mem::take(&mut self.unread[side]), bytes].concat();
@@ -178,8 +176,8 @@ impl Decoder {
                 Direction::Request => {
                     let request = protocol.request(&mut input);
                     if let Some((command, length)) = protocol.take_fallible() {
-                        let end = self.sent - input.0.len();
-                        self.target.get_or_insert(FallibleSpan { command, bytes: end - length..end });
+                        let end = self.bytes_sent - input.0.len();
+                        self.fallible_span.get_or_insert(FallibleSpan { command, bytes: end - length..end });
                     }
                     request.map(|request| Some(self.count_request(request?, rules)))
                 }
@@ -187,17 +185,17 @@ impl Decoder {
             };
             match message {
                 Ok(message) => messages.extend(message),
-                Err(ParseError::Incomplete) if rest.len() <= MAX_MESSAGE => {
+                Err(ParseError::Incomplete) if rest.len() <= MAX_MESSAGE_BYTES => {
                     self.unread[side] = rest.to_vec();
                     return messages;
                 }
                 Err(_) => self.protocol = None,
             }
         }
-        self.target = None;
+        self.fallible_span = None;
         let text = format!("({} bytes that the lab cannot read)", bytes.len());
         messages.extend(match direction {
-            Direction::Request if self.requests > self.replies => None,
+            Direction::Request if self.request_count > self.reply_count => None,
             Direction::Request => Some(self.count_request(ParsedRequest { text, may_write: true }, rules)),
             Direction::Reply => self.count_reply(&text),
         });
@@ -205,31 +203,31 @@ impl Decoder {
     }
 
     fn count_request(&mut self, request: ParsedRequest, rules: &LinkRules) -> Decoded {
-        let number = self.on_link.count();
-        let has_held_request = rules.first_held.map_or(request.may_write, |first| number >= first);
-        let is_held = rules.hold != HeldDirections::default() && has_held_request && !self.has_held_request();
-        self.requests += 1;
-        if has_held_request {
-            self.last_held = self.requests;
+        let number = self.link_counter.count();
+        let is_caught_by_hold = rules.first_held_request.map_or(request.may_write, |first| number >= first);
+        let is_held = rules.hold != HeldDirections::default() && is_caught_by_hold && !self.has_held_request();
+        self.request_count += 1;
+        if is_caught_by_hold {
+            self.last_held_request = self.request_count;
         }
         Decoded {
-            nth: self.requests,
-            text: shortened(&request.text, REQUEST_CHARS),
+            nth: self.request_count,
+            text: shortened(&request.text, MAX_LOGGED_REQUEST_CHARS),
             is_held,
-            target: self.target.take(),
+            fallible_span: self.fallible_span.take(),
         }
     }
 
     /// Gives a reply the sequence number of its request. Returns `None` if no request awaits a reply, as with a
     /// notification.
     fn count_reply(&mut self, text: &str) -> Option<Decoded> {
-        let nth = if self.replies < self.requests {
-            self.replies += 1;
-            self.protocol.as_ref().and_then(|protocol| protocol.answered()).unwrap_or(self.replies)
+        let nth = if self.reply_count < self.request_count {
+            self.reply_count += 1;
+            self.protocol.as_ref().and_then(|protocol| protocol.answered_request_number()).unwrap_or(self.reply_count)
         } else {
             self.protocol.as_ref()?.has_hung_up().then_some(Decoded::UNASKED)?
         };
-        Some(Decoded { nth, text: shortened(text, 80), is_held: false, target: None })
+        Some(Decoded { nth, text: shortened(text, 80), is_held: false, fallible_span: None })
     }
 }
 

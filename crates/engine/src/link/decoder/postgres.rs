@@ -7,16 +7,16 @@ use std::cell::RefCell;
 use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 
-use super::{BytesToSkip, Cursor, HEAD_BYTES, ParseError, ParsedRequest, Protocol, REQUEST_CHARS};
+use super::{BytesToSkip, Cursor, MAX_DECODED_BYTES, MAX_LOGGED_REQUEST_CHARS, ParseError, ParsedRequest, Protocol};
 use crate::link::error_reply::{FallibleCommand, SqlKind};
 use crate::wire::{postgres, text};
 
 /// The most statements that the decoder remembers. This bounds memory if a client never closes its statements.
 const MAX_STATEMENTS: usize = 2000;
 /// Bounds memory if a client keeps sending while the server answers nothing.
-const MAX_AWAITED: usize = 1 << 20;
+const MAX_UNANSWERED: usize = 1 << 20;
 /// What a cancel request has in the place of the protocol's version.
-const CANCEL_CODE: [u8; 4] = 80_877_102_u32.to_be_bytes();
+const CANCEL_REQUEST_CODE: [u8; 4] = 80_877_102_u32.to_be_bytes();
 
 #[derive(Default)]
 pub(super) struct PostgresDecoder {
@@ -28,17 +28,17 @@ pub(super) struct PostgresDecoder {
     /// The latest portal, with its name.
     portal: (String, Rc<Portal>),
     /// The statements of the current request, joined.
-    current: Option<ParsedRequest>,
-    awaited: VecDeque<UnansweredMessage>,
+    current_request: Option<ParsedRequest>,
+    unanswered: VecDeque<UnansweredMessage>,
     /// The first row, the error or the command tag of the current reply.
-    result: Option<String>,
+    reply_text: Option<String>,
     /// The tag of a statement that only prepares others. It is shown if the reply has no other result.
-    prelude: Option<String>,
+    prelude_tag: Option<String>,
     /// Whether an error has aborted the open transaction, so that statements fail anyway.
     is_aborted: bool,
     fallible: Option<(FallibleCommand, usize)>,
-    of_request: BytesToSkip,
-    of_reply: BytesToSkip,
+    request_bytes_to_skip: BytesToSkip,
+    reply_bytes_to_skip: BytesToSkip,
 }
 
 /// A prepared statement. The server may tell its types later.
@@ -69,18 +69,20 @@ enum UnansweredMessage {
 impl Protocol for PostgresDecoder {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         if !self.has_started {
-            return self.first_packet(input);
+            return self.read_first_packet(input);
         }
         let available = input.0.len();
-        let Some((kind, mut body)) = head(input, &mut self.of_request)? else { return Ok(None) };
-        if self.awaited.len() > MAX_AWAITED {
+        let Some((kind, mut body)) = read_message_head(input, &mut self.request_bytes_to_skip)? else {
+            return Ok(None);
+        };
+        if self.unanswered.len() > MAX_UNANSWERED {
             return Err(ParseError::Invalid);
         }
         self.fallible = self.as_fallible(kind, &body).filter(|_| !self.is_aborted).zip(Some(available - input.0.len()));
         // No more of this message will be read, so a missing part must not be waited for.
-        self.follow_client(kind, &mut body).map_err(|_| ParseError::Invalid)?;
-        let bare = || ParsedRequest { text: "(prepare)".to_owned(), may_write: false };
-        Ok(matches!(kind, b'Q' | b'S').then(|| self.current.take().unwrap_or_else(bare)))
+        self.track_client_message(kind, &mut body).map_err(|_| ParseError::Invalid)?;
+        let prepare_only = || ParsedRequest { text: "(prepare)".to_owned(), may_write: false };
+        Ok(matches!(kind, b'Q' | b'S').then(|| self.current_request.take().unwrap_or_else(prepare_only)))
     }
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
@@ -89,52 +91,57 @@ impl Protocol for PostgresDecoder {
             self.asked_for_encryption = false;
             return Ok(None);
         }
-        let Some((kind, mut body)) = head(input, &mut self.of_reply)? else { return Ok(None) };
-        match (kind, self.awaited.front()) {
+        let Some((kind, mut body)) = read_message_head(input, &mut self.reply_bytes_to_skip)? else { return Ok(None) };
+        match (kind, self.unanswered.front()) {
             (b't', Some(UnansweredMessage::Describe(statement))) => {
-                _ = statement.parameter_types.replace(list(&mut body, 4))
+                _ = statement.parameter_types.replace(read_int_list(&mut body, 4))
             }
             (b'T' | b'n', Some(UnansweredMessage::Describe(statement))) => {
                 statement.column_types.replace(column_types(&mut body));
-                self.awaited.pop_front();
+                self.unanswered.pop_front();
             }
-            (b'D', awaited) if self.result.is_none() => {
-                let portal =
-                    if let Some(UnansweredMessage::Execute(portal)) = awaited { portal.clone() } else { Rc::default() };
+            (b'D', unanswered) if self.reply_text.is_none() => {
+                let portal = if let Some(UnansweredMessage::Execute(portal)) = unanswered {
+                    portal.clone()
+                } else {
+                    Rc::default()
+                };
                 let row = values::read(&mut body, &portal.column_formats, &portal.statement.column_types.borrow());
-                self.result = Some(row).filter(|row| !row.is_empty());
+                self.reply_text = Some(row).filter(|row| !row.is_empty());
             }
-            (b'C' | b'I' | b's', awaited) => {
-                if matches!(awaited, Some(UnansweredMessage::Execute(_))) {
-                    self.awaited.pop_front();
+            (b'C' | b'I' | b's', unanswered) => {
+                if matches!(unanswered, Some(UnansweredMessage::Execute(_))) {
+                    self.unanswered.pop_front();
                 }
                 let tag = body.string().ok();
                 match tag.as_deref() {
-                    Some("BEGIN" | "START TRANSACTION" | "SET" | "SAVEPOINT") => self.prelude = tag,
-                    _ => self.result = self.result.take().or(tag),
+                    Some("BEGIN" | "START TRANSACTION" | "SET" | "SAVEPOINT") => self.prelude_tag = tag,
+                    _ => self.reply_text = self.reply_text.take().or(tag),
                 }
             }
             // Postgres ignores a `Sync` during COPY. The client sends another one behind the data.
             (b'G', Some(UnansweredMessage::Execute(_)))
-                if matches!(self.awaited.get(1), Some(UnansweredMessage::Sync)) =>
+                if matches!(self.unanswered.get(1), Some(UnansweredMessage::Sync)) =>
             {
-                self.awaited.remove(1);
-                self.result = None;
+                self.unanswered.remove(1);
+                self.reply_text = None;
                 return Ok(Some("ready for the rows".to_owned()));
             }
             (b'E', _) => {
                 self.has_hung_up = is_fatal(body.0);
                 let severity = if self.has_hung_up { "FATAL: " } else { "" };
-                self.result = Some(format!("error: {severity}{}", postgres::server_error(body).message.trim_end()));
-                return Ok(self.result.take_if(|_| self.has_hung_up));
+                self.reply_text = Some(format!("error: {severity}{}", postgres::server_error(body).message.trim_end()));
+                return Ok(self.reply_text.take_if(|_| self.has_hung_up));
             }
             (b'Z', _) => {
                 self.is_aborted = body.0 == b"E";
                 // After an error, the server has skipped the rest of the request.
                 while let Some(UnansweredMessage::Describe(_) | UnansweredMessage::Execute(_)) =
-                    self.awaited.pop_front()
+                    self.unanswered.pop_front()
                 {}
-                return Ok(Some(self.result.take().or(self.prelude.take()).unwrap_or_else(|| "ready".to_owned())));
+                return Ok(Some(
+                    self.reply_text.take().or(self.prelude_tag.take()).unwrap_or_else(|| "ready".to_owned()),
+                ));
             }
             _ => {}
         }
@@ -149,8 +156,8 @@ impl Protocol for PostgresDecoder {
         self.fallible.take()
     }
 
-    fn skips_a_reply(&self) -> bool {
-        self.of_reply.0 > 0
+    fn is_skipping_reply(&self) -> bool {
+        self.reply_bytes_to_skip.0 > 0
     }
 }
 
@@ -164,20 +171,20 @@ impl PostgresDecoder {
         }
     }
 
-    fn first_packet(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
-        let is_cancel = input.0.get(4..8) == Some(&CANCEL_CODE[..]);
+    fn read_first_packet(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
+        let is_cancel = input.0.get(4..8) == Some(&CANCEL_REQUEST_CODE[..]);
         self.has_started = postgres::startup(input)?.is_some() || is_cancel;
         self.asked_for_encryption = !self.has_started;
-        self.awaited.extend(self.has_started.then_some(UnansweredMessage::Query));
+        self.unanswered.extend(self.has_started.then_some(UnansweredMessage::Query));
         let text = if is_cancel { "(cancel the running statement)" } else { "(connect)" };
         Ok(self.has_started.then(|| ParsedRequest { text: text.to_owned(), may_write: false }))
     }
 
-    fn follow_client(&mut self, kind: u8, body: &mut Cursor) -> Result<(), ParseError> {
+    fn track_client_message(&mut self, kind: u8, body: &mut Cursor) -> Result<(), ParseError> {
         match kind {
             b'Q' => {
-                self.add(read_sql(body));
-                self.awaited.push_back(UnansweredMessage::Query);
+                self.add_to_request(read_sql(body));
+                self.unanswered.push_back(UnansweredMessage::Query);
             }
             b'P' => self.parse(body)?,
             b'B' => self.bind(body)?,
@@ -186,16 +193,16 @@ impl PostgresDecoder {
                     b"S" => self.statement(&body.string()?),
                     _ => self.portal(&body.string()?).statement.clone(),
                 };
-                self.awaited.push_back(UnansweredMessage::Describe(statement));
+                self.unanswered.push_back(UnansweredMessage::Describe(statement));
             }
-            b'E' => self.awaited.push_back(UnansweredMessage::Execute(self.portal(&body.string()?))),
+            b'E' => self.unanswered.push_back(UnansweredMessage::Execute(self.portal(&body.string()?))),
             b'C' if body.bytes(1)? == b"S" => _ = self.prepared.remove(&body.string()?),
             b'c' | b'f'
-                if matches!(self.awaited.back(), Some(UnansweredMessage::Execute(_) | UnansweredMessage::Sync)) =>
+                if matches!(self.unanswered.back(), Some(UnansweredMessage::Execute(_) | UnansweredMessage::Sync)) =>
             {
-                self.add(ParsedRequest { text: "(the rows of COPY)".to_owned(), may_write: true });
+                self.add_to_request(ParsedRequest { text: "(the rows of COPY)".to_owned(), may_write: true });
             }
-            b'S' => self.awaited.push_back(UnansweredMessage::Sync),
+            b'S' => self.unanswered.push_back(UnansweredMessage::Sync),
             _ => {}
         }
         Ok(())
@@ -211,7 +218,7 @@ impl PostgresDecoder {
         let statement = PreparedStatement {
             request,
             fallible,
-            parameter_types: list(body, 4).into(),
+            parameter_types: read_int_list(body, 4).into(),
             ..PreparedStatement::default()
         };
         self.prepared.insert(name, Rc::new(statement));
@@ -221,14 +228,14 @@ impl PostgresDecoder {
     fn bind(&mut self, body: &mut Cursor) -> Result<(), ParseError> {
         let name = body.string()?;
         let statement = self.statement(&body.string()?);
-        let formats = list(body, 2);
+        let formats = read_int_list(body, 2);
         let parameters = values::read(body, &formats, &statement.parameter_types.borrow());
         let mut bound = statement.request.clone();
         if !parameters.is_empty() {
             bound.text = format!("{} -- {parameters}", bound.text);
         }
-        self.add(bound);
-        self.portal = (name, Rc::new(Portal { statement, column_formats: list(body, 2) }));
+        self.add_to_request(bound);
+        self.portal = (name, Rc::new(Portal { statement, column_formats: read_int_list(body, 2) }));
         Ok(())
     }
 
@@ -244,24 +251,27 @@ impl PostgresDecoder {
     }
 
     /// Adds a statement to the current request. Of a large batch, only the text that the log shows is kept.
-    fn add(&mut self, statement: ParsedRequest) {
-        let Some(current) = &mut self.current else { return self.current = Some(statement) };
+    fn add_to_request(&mut self, statement: ParsedRequest) {
+        let Some(current) = &mut self.current_request else { return self.current_request = Some(statement) };
         current.may_write |= statement.may_write;
-        if current.text.chars().count() <= REQUEST_CHARS {
+        if current.text.chars().count() <= MAX_LOGGED_REQUEST_CHARS {
             current.text.extend(["; ", statement.text.as_str()]);
         }
     }
 }
 
 /// Reads the tag of a message and the head of its body. Returns `None` while it skips the rest of the previous one.
-fn head<'a>(input: &mut Cursor<'a>, to_skip: &mut BytesToSkip) -> Result<Option<(u8, Cursor<'a>)>, ParseError> {
+fn read_message_head<'a>(
+    input: &mut Cursor<'a>,
+    to_skip: &mut BytesToSkip,
+) -> Result<Option<(u8, Cursor<'a>)>, ParseError> {
     if to_skip.skip(input) {
         return Ok(None);
     }
     let kind = input.bytes(1)?[0];
     let length = usize::try_from(input.int(4)? - 4).ok().filter(|_| kind.is_ascii_alphanumeric());
     let length = length.ok_or(ParseError::Invalid)?;
-    let body = input.bytes(length.min(HEAD_BYTES))?;
+    let body = input.bytes(length.min(MAX_DECODED_BYTES))?;
     *to_skip = BytesToSkip(length - body.len());
     Ok(Some((kind, Cursor(body))))
 }
@@ -275,17 +285,17 @@ fn read_sql(body: &mut Cursor) -> ParsedRequest {
 }
 
 /// Reads a count, and up to that many integers of `size` bytes.
-fn list(body: &mut Cursor, size: usize) -> Vec<i64> {
-    (0..count(body)).map_while(|_| body.int(size).ok()).collect()
+fn read_int_list(body: &mut Cursor, size: usize) -> Vec<i64> {
+    (0..read_count(body)).map_while(|_| body.int(size).ok()).collect()
 }
 
-fn count(body: &mut Cursor) -> u16 {
+fn read_count(body: &mut Cursor) -> u16 {
     body.int(2).map_or(0, |signed| signed as u16)
 }
 
 /// Reads a `RowDescription`. Each column has a name and 18 bytes, in which the type follows the table and the position.
 fn column_types(body: &mut Cursor) -> Vec<i64> {
-    let columns = 0..count(body);
+    let columns = 0..read_count(body);
     let mut next = || {
         body.string()?;
         Cursor(&body.bytes(18)?[6..]).int(4)

@@ -3,33 +3,32 @@
 use std::collections::VecDeque;
 
 use super::{
-    BytesToSkip, Cursor, FallibleCommand, HEAD_BYTES, ParseError, ParsedRequest, Protocol, REQUEST_CHARS, one_line,
-    redis_scripts,
+    BytesToSkip, Cursor, FallibleCommand, MAX_DECODED_BYTES, MAX_LOGGED_REQUEST_CHARS, ParseError, ParsedRequest,
+    Protocol, one_line, redis_scripts,
 };
 use crate::wire::redis::{self, RespItem};
 use crate::wire::{printable, text};
 
 /// Commands that set up a connection or only read.
-const READS: &str = "AUTH CLIENT COMMAND CONFIG EXISTS GET HELLO HEXISTS HGET INFO MGET MULTI PING PTTL SCRIPT SELECT \
-                     SUBSCRIBE TIME TTL WATCH";
+const READ_ONLY_COMMANDS: &str = "AUTH CLIENT COMMAND CONFIG EXISTS GET HELLO HEXISTS HGET INFO MGET MULTI PING PTTL \
+                     SCRIPT SELECT SUBSCRIBE TIME TTL WATCH";
 /// Redis runs these even while a script keeps it busy.
-const NEVER_BUSY: &str = "AUTH DISCARD HELLO MULTI QUIT RESET UNWATCH WATCH";
+const ALLOWED_WHILE_BUSY: &str = "AUTH DISCARD HELLO MULTI QUIT RESET UNWATCH WATCH";
 /// Redis confirms each channel of these commands with a notification of the same name, and sends no other reply.
-const SUBSCRIPTIONS: [&str; 6] =
+const SUBSCRIPTION_COMMANDS: [&str; 6] =
     ["subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"];
-const MESSAGES: [&str; 3] = ["message", "pmessage", "smessage"];
+const NOTIFICATION_KINDS: [&str; 3] = ["message", "pmessage", "smessage"];
 /// Bounds memory if a client keeps sending while the server answers nothing.
-const MAX_AWAITED: usize = 1 << 20;
+const MAX_UNANSWERED: usize = 1 << 20;
 
 #[derive(Default)]
 pub(super) struct RedisDecoder {
-    requests: ValueReader,
-    replies: ValueReader,
-    awaited: VecDeque<ExpectedReply>,
+    request_reader: ValueReader,
+    reply_reader: ValueReader,
+    unanswered: VecDeque<ExpectedReply>,
     /// In version 2, a notification looks like any list. Only a connection that has subscribed gets them.
     gets_notifications_as_lists: bool,
-    /// How many bytes of the current command have been read.
-    length: usize,
+    command_bytes_read: usize,
     fallible: Option<(FallibleCommand, usize)>,
     /// Whether a write has come since the last `MULTI`.
     has_written: bool,
@@ -45,33 +44,33 @@ impl Protocol for RedisDecoder {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         let available = input.0.len();
         // Redis also accepts a command as a plain line.
-        let value = match self.requests.is_idle() && !input.0.starts_with(b"*") {
-            true => Some(FlatValue::of_line(&text(input.until(b"\n")?))),
-            false => self.requests.read(input)?,
+        let value = match self.request_reader.is_idle() && !input.0.starts_with(b"*") {
+            true => Some(FlatValue::from_inline_command(&text(input.until(b"\n")?))),
+            false => self.request_reader.read(input)?,
         };
-        self.length += available - input.0.len();
+        self.command_bytes_read += available - input.0.len();
         let Some(value) = value.filter(|value| value.count > 0) else { return Ok(None) };
-        if self.awaited.len() > MAX_AWAITED {
+        if self.unanswered.len() > MAX_UNANSWERED {
             return Err(ParseError::Invalid);
         }
         let fallible = value.as_fallible(self.has_written);
-        self.has_written &= value.begins_with(["MULTI"]).is_none();
+        self.has_written &= value.match_first_word(["MULTI"]).is_none();
         self.has_written |= fallible == Some(FallibleCommand::RedisWrite);
-        self.fallible = fallible.zip(Some(std::mem::take(&mut self.length)));
-        self.awaited.push_back(match value.begins_with(SUBSCRIPTIONS) {
+        self.fallible = fallible.zip(Some(std::mem::take(&mut self.command_bytes_read)));
+        self.unanswered.push_back(match value.match_first_word(SUBSCRIPTION_COMMANDS) {
             Some(command) => ExpectedReply::Confirmations { command, missing: value.count - 1 },
             None => ExpectedReply::Reply,
         });
         Ok(Some(ParsedRequest {
             text: value.words.join(" "),
-            may_write: value.begins_with(READS.split(' ')).is_none(),
+            may_write: value.match_first_word(READ_ONLY_COMMANDS.split(' ')).is_none(),
         }))
     }
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
-        let reply = self.replies.read(input)?.filter(|value| self.ends_a_request(value));
+        let reply = self.reply_reader.read(input)?.filter(|value| self.ends_a_request(value));
         Ok(reply.map(|value| {
-            self.awaited.pop_front();
+            self.unanswered.pop_front();
             value.words.join(" ")
         }))
     }
@@ -80,23 +79,23 @@ impl Protocol for RedisDecoder {
         self.fallible.take()
     }
 
-    fn skips_a_reply(&self) -> bool {
-        self.replies.to_skip.0 > 0
+    fn is_skipping_reply(&self) -> bool {
+        self.reply_reader.to_skip.0 > 0
     }
 }
 
 impl RedisDecoder {
     fn ends_a_request(&mut self, value: &FlatValue) -> bool {
-        let confirmed = value.begins_with(SUBSCRIPTIONS);
-        let is_subscribing = matches!(self.awaited.front(), Some(ExpectedReply::Confirmations { .. }));
+        let confirmed = value.match_first_word(SUBSCRIPTION_COMMANDS);
+        let is_subscribing = matches!(self.unanswered.front(), Some(ExpectedReply::Confirmations { .. }));
         let is_listed_notification = value.tag == b'*'
             && (self.gets_notifications_as_lists || is_subscribing)
-            && confirmed.or(value.begins_with(MESSAGES)).is_some();
+            && confirmed.or(value.match_first_word(NOTIFICATION_KINDS)).is_some();
         if is_listed_notification && confirmed.is_some() {
             // A confirmation ends with the number of channels that are left.
             self.gets_notifications_as_lists = value.words.last().is_some_and(|channels| channels != "0");
         }
-        match self.awaited.front_mut() {
+        match self.unanswered.front_mut() {
             _ if value.tag != b'>' && !is_listed_notification => true,
             Some(ExpectedReply::Confirmations { command, missing }) if confirmed == Some(*command) => {
                 *missing = missing.saturating_sub(1);
@@ -118,21 +117,21 @@ struct FlatValue {
 }
 
 impl FlatValue {
-    fn of_line(line: &str) -> FlatValue {
+    fn from_inline_command(line: &str) -> FlatValue {
         let words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         FlatValue { tag: b'*', count: words.len(), words }
     }
 
-    fn add(&mut self, word: String) {
+    fn add_word(&mut self, word: String) {
         self.count += 1;
-        if self.words.len() <= REQUEST_CHARS {
+        if self.words.len() <= MAX_LOGGED_REQUEST_CHARS {
             self.words.push(word);
         }
     }
 
     fn as_fallible(&self, has_written: bool) -> Option<FallibleCommand> {
-        let is_in = |names: &'static str| self.begins_with(names.split(' ')).is_some();
-        if is_in(NEVER_BUSY) {
+        let is_in = |names: &'static str| self.match_first_word(names.split(' ')).is_some();
+        if is_in(ALLOWED_WHILE_BUSY) {
             None
         } else if is_in("EXEC") {
             Some(FallibleCommand::RedisExec { writes: has_written })
@@ -143,7 +142,7 @@ impl FlatValue {
         }
     }
 
-    fn begins_with(&self, names: impl IntoIterator<Item = &'static str>) -> Option<&'static str> {
+    fn match_first_word(&self, names: impl IntoIterator<Item = &'static str>) -> Option<&'static str> {
         let first = self.words.first()?;
         names.into_iter().find(|name| name.eq_ignore_ascii_case(first))
     }
@@ -182,7 +181,7 @@ impl ValueReader {
         if let Ok(RespItem::Text(argument)) = redis::item(&mut Cursor(input.0)) {
             redis_scripts::remember(&self.value.words, argument);
         }
-        let word = match length.filter(|length: &usize| *length > HEAD_BYTES) {
+        let word = match length.filter(|length: &usize| *length > MAX_DECODED_BYTES) {
             Some(length) => {
                 input.until(b"\r\n")?;
                 self.to_skip = BytesToSkip(length.saturating_add(2));
@@ -196,7 +195,7 @@ impl ValueReader {
                 RespItem::Map(pairs) => return Ok(pairs.saturating_mul(2)),
             },
         };
-        self.value.add(word);
+        self.value.add_word(word);
         Ok(0)
     }
 }

@@ -8,8 +8,8 @@ use parking_lot::{Mutex, MutexGuard};
 use super::one_line;
 
 /// Commands that a standby refuses. Any other gets no `READONLY` from the link, so a gap here invents no error.
-const WRITES: &str = "APPEND BITFIELD BITOP BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN COPY DECR \
-    DECRBY DEL DELEX DELIFEQ EXPIRE EXPIREAT FLUSHALL FLUSHDB GETDEL GETEX GETSET HDEL HEXPIRE HEXPIREAT HGETDEL \
+const WRITE_COMMANDS: &str = "APPEND BITFIELD BITOP BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN COPY \
+    DECR DECRBY DEL DELEX DELIFEQ EXPIRE EXPIREAT FLUSHALL FLUSHDB GETDEL GETEX GETSET HDEL HEXPIRE HEXPIREAT HGETDEL \
     HGETEX HINCRBY HINCRBYFLOAT HMSET HPERSIST HPEXPIRE HPEXPIREAT HSET HSETEX HSETNX INCR INCRBY INCRBYFLOAT INCREX \
     LINSERT LMOVE LMPOP LPOP LPUSH LPUSHX LREM LSET LTRIM MSET MSETEX MSETNX PERSIST PEXPIRE PEXPIREAT PFADD PFMERGE \
     PSETEX RENAME RENAMENX RPOP RPOPLPUSH RPUSH RPUSHX SADD SDIFFSTORE SET SETBIT SETEX SETNX SETRANGE SINTERSTORE \
@@ -28,18 +28,18 @@ struct KnownScript {
     writes: bool,
 }
 
-fn scripts() -> MutexGuard<'static, BTreeMap<String, KnownScript>> {
+fn known_scripts() -> MutexGuard<'static, BTreeMap<String, KnownScript>> {
     static BY_HASH: Mutex<BTreeMap<String, KnownScript>> = Mutex::new(BTreeMap::new());
     BY_HASH.lock()
 }
 
 fn is_write(command: &str) -> bool {
-    WRITES.split(' ').any(|name| name.eq_ignore_ascii_case(command))
+    WRITE_COMMANDS.split(' ').any(|name| name.eq_ignore_ascii_case(command))
 }
 
-/// Remembers `argument` if it is a script. `before` has the words of its command that precede it.
-pub(super) fn remember(before: &[String], argument: &[u8]) {
-    let is_script = match before {
+/// Remembers `argument` if it is a script. `preceding_words` has the words of its command that precede it.
+pub(super) fn remember(preceding_words: &[String], argument: &[u8]) {
+    let is_script = match preceding_words {
         [command] => command.eq_ignore_ascii_case("EVAL"),
         [command, action] => command.eq_ignore_ascii_case("SCRIPT") && action.eq_ignore_ascii_case("LOAD"),
         _ => false,
@@ -49,24 +49,24 @@ pub(super) fn remember(before: &[String], argument: &[u8]) {
     }
     let source = String::from_utf8_lossy(argument);
     let hash = ::redis::Script::new(&source).get_hash().to_owned();
-    let mut scripts = scripts();
+    let mut scripts = known_scripts();
     if scripts.len() >= MAX_SCRIPTS {
         scripts.clear();
     }
-    let read =
+    let new_entry =
         || KnownScript { hash: hash.clone(), line: one_line(&source), writes: source.split(['\'', '"']).any(is_write) };
-    scripts.entry(hash.clone()).or_insert_with(read);
+    scripts.entry(hash.clone()).or_insert_with(new_entry);
 }
 
 fn script_of(request: &str) -> Option<KnownScript> {
     let (command, rest) = request.split_once(' ')?;
     match command.to_ascii_uppercase().as_str() {
-        "EVALSHA" => scripts().get(&rest.split(' ').next()?.to_ascii_lowercase()).cloned(),
+        "EVALSHA" => known_scripts().get(&rest.split(' ').next()?.to_ascii_lowercase()).cloned(),
         "EVAL" => {
             // The log cuts long scripts short, so several may fit. One that only reads is the safe guess.
-            let scripts = scripts();
-            let fitting = scripts.values().filter(|script| rest.starts_with(&script.line));
-            fitting.max_by_key(|script| (script.line.len(), !script.writes)).cloned()
+            let scripts = known_scripts();
+            let candidates = scripts.values().filter(|script| rest.starts_with(&script.line));
+            candidates.max_by_key(|script| (script.line.len(), !script.writes)).cloned()
         }
         _ => None,
     }

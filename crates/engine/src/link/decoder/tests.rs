@@ -45,7 +45,7 @@ fn numbered_hold_counts_across_connections_and_knows_no_commands() {
     let counter = RequestCounter::default();
     let rules = LinkRules {
         hold: HeldDirections { requests: true, replies: false },
-        first_held: Some(2),
+        first_held_request: Some(2),
         ..LinkRules::default()
     };
     let caught = [&b"SET a 1\r\n"[..], b"GET a\r\n", b"PING\r\n"].map(|request| {

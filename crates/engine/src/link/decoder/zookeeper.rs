@@ -3,24 +3,26 @@
 use super::{Cursor, ParseError, ParsedRequest, Protocol, one_line};
 
 /// ZooKeeper's reserved request ids for watch notifications and pings. These messages are not logged.
-const NOTIFICATION: i64 = -1;
-const PING: i64 = -2;
+const NOTIFICATION_ID: i64 = -1;
+const PING_ID: i64 = -2;
 
 /// Decodes one ZooKeeper connection. The first message in each direction is a handshake without a header.
 #[derive(Default)]
 pub(super) struct ZooKeeperDecoder {
-    has_request: bool,
-    has_reply: bool,
+    has_request_handshake: bool,
+    has_reply_handshake: bool,
 }
 
 impl Protocol for ZooKeeperDecoder {
     fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         let mut body = Cursor(input.sized()?);
-        if !std::mem::replace(&mut self.has_request, true) {
+        if !std::mem::replace(&mut self.has_request_handshake, true) {
             return Ok(Some(ParsedRequest { text: "(connect)".to_owned(), may_write: false }));
         }
-        let (name, may_write) = match (field(&mut body, 4)?, field(&mut body, 4)?) {
-            (PING, _) => return Ok(None),
+        let request_id = read_int(&mut body, 4)?;
+        let opcode = read_int(&mut body, 4)?;
+        let (name, may_write) = match (request_id, opcode) {
+            (PING_ID, _) => return Ok(None),
             (_, 1 | 15 | 19 | 21) => ("create", true),
             (_, 2) => ("delete", true),
             (_, 3) => ("exists", false),
@@ -37,11 +39,11 @@ impl Protocol for ZooKeeperDecoder {
 
     fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
         let mut body = Cursor(input.sized()?);
-        if !std::mem::replace(&mut self.has_reply, true) {
+        if !std::mem::replace(&mut self.has_reply_handshake, true) {
             return Ok(Some("connected".to_owned()));
         }
-        let (id, _zxid, error) = (field(&mut body, 4)?, field(&mut body, 8)?, field(&mut body, 4)?);
-        Ok((id != PING && id != NOTIFICATION).then(|| match error {
+        let (id, _zxid, error) = (read_int(&mut body, 4)?, read_int(&mut body, 8)?, read_int(&mut body, 4)?);
+        Ok((id != PING_ID && id != NOTIFICATION_ID).then(|| match error {
             0 => "ok".to_owned(),
             -101 => "no node".to_owned(),
             -110 => "node exists".to_owned(),
@@ -52,6 +54,6 @@ impl Protocol for ZooKeeperDecoder {
 }
 
 /// Reads an integer from a complete message. No more bytes will come, so a short message is invalid.
-fn field(body: &mut Cursor, size: usize) -> Result<i64, ParseError> {
+fn read_int(body: &mut Cursor, size: usize) -> Result<i64, ParseError> {
     body.int(size).map_err(|_| ParseError::Invalid)
 }

@@ -23,8 +23,7 @@ pub(super) struct RunningAttempt {
     pub(super) work: Duration,
     pub(super) kind: AttemptKind,
     pub(super) mark: DoneMarkState,
-    /// Whether one of its commands got no answer.
-    pub(super) has_unanswered: bool,
+    pub(super) has_unanswered_command: bool,
     state: TaskState,
 }
 
@@ -56,7 +55,7 @@ impl Driver {
         if self.attempt.is_some() {
             return self.log_finished(attempt, Outcome::Skipped, Why::StillRunning);
         }
-        self.pass_finished();
+        self.pass_done_gate();
         let RunningAttempt { id, slot, lock, .. } = &attempt;
         let (token, jitter) = (self.context.new_token(), self.context.random_jitter());
         self.inputs.push_back(Input::Due {
@@ -89,7 +88,7 @@ impl Driver {
             work,
             kind: AttemptKind::First,
             mark: DoneMarkState::NotEarned,
-            has_unanswered: false,
+            has_unanswered_command: false,
             state: TaskState::Scheduled,
         };
         attempt.set_state(&self.context, TaskState::Due);
@@ -97,7 +96,7 @@ impl Driver {
     }
 
     /// Lets a finished attempt pass its final gate, `done`, so that the next attempt can start.
-    pub(super) fn pass_finished(&mut self) {
+    pub(super) fn pass_done_gate(&mut self) {
         if let Some(waiting) = self.gates.take_first(|waiting| waiting.gate == Gate::Done) {
             self.emit_passed(&waiting);
         }
@@ -122,7 +121,7 @@ impl Driver {
     }
 
     fn log_finished(&mut self, mut attempt: RunningAttempt, outcome: Outcome, why: Why) {
-        self.mark_or_plan(&attempt, outcome, why);
+        self.mark_done_or_plan_retry(&attempt, outcome, why);
         if let Some(state) = outcome.state() {
             attempt.set_state(&self.context, state);
         }

@@ -116,13 +116,13 @@ struct Driver {
     inputs: VecDeque<Input>,
     /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
     /// processed `Input::Entered`.
-    blocking: Option<AttemptId>,
+    blocking_attempt: Option<AttemptId>,
     /// When the strategy last received [`Input::Timer`]. The next one is at least 1 ms later, even if the strategy
     /// asks for an earlier one, so that the driver cannot busy-loop.
-    last_timer: At,
+    last_timer_at: At,
     is_ending: bool,
     /// Whether commands were sent in this iteration of the driver's loop.
-    has_sent: bool,
+    has_sent_commands: bool,
     messages: mpsc::UnboundedSender<DriverMessage>,
     inbox: mpsc::UnboundedReceiver<DriverMessage>,
 }
@@ -134,7 +134,7 @@ impl Driver {
                 self.handle(message);
             }
             if self.is_ending && self.attempt.is_none() {
-                self.drop_needless_plans();
+                self.drop_obsolete_retries();
                 // Tell the strategy to shut down, so that a leader releases the lock that it keeps between slots.
                 self.inputs.push_back(Input::Shutdown);
                 self.process_inputs();
@@ -144,16 +144,16 @@ impl Driver {
             }
             // If commands are about to be sent, flush their events now: the commands go out as soon as this task
             // awaits. Events about replies may stay buffered.
-            if std::mem::take(&mut self.has_sent)
+            if std::mem::take(&mut self.has_sent_commands)
                 || self.context.flush_deadline().is_some_and(|until| until <= Instant::now())
             {
                 self.context.flush();
             }
             let flush_deadline = self.context.flush_deadline();
-            let strategy_due = self.strategy_timer().map(|at| at.max(self.last_timer.plus(1)));
-            let of_attempt = strategy_due.into_iter().chain(self.gates.next_timer()).chain(self.next_retry()).min();
-            let _listed = of_attempt.map(|at| self.context.list_timer(at));
-            let timer = of_attempt.into_iter().chain(self.retries.next_timer()).min();
+            let strategy_due = self.strategy_timer().map(|at| at.max(self.last_timer_at.plus(1)));
+            let attempt_timer = strategy_due.into_iter().chain(self.gates.next_timer()).chain(self.next_retry()).min();
+            let _registration = attempt_timer.map(|at| self.context.register_timer(at));
+            let timer = attempt_timer.into_iter().chain(self.retries.next_timer()).min();
             tokio::select! {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
@@ -175,7 +175,7 @@ impl Driver {
 
     fn handle(&mut self, message: DriverMessage) {
         if matches!(message, DriverMessage::Late(_)) {
-            self.pass_finished();
+            self.pass_done_gate();
         }
         match message {
             DriverMessage::Due(due) if self.backlog.is_empty() || !due.by_timer => {
@@ -205,17 +205,17 @@ impl Driver {
                     self.withdraw_outputs(&attempt);
                 }
             }
-            DriverMessage::EndWork(of) => {
-                let meant = self.attempt.as_ref().filter(|attempt| of.is_none_or(|id| id == attempt.id));
-                if let Some(handler) = meant.and_then(|attempt| attempt.handler.as_ref()) {
+            DriverMessage::EndWork(target_id) => {
+                let target = self.attempt.as_ref().filter(|attempt| target_id.is_none_or(|id| id == attempt.id));
+                if let Some(handler) = target.and_then(|attempt| attempt.handler.as_ref()) {
                     handler.end();
                 }
             }
             // This message only wakes the loop, which recomputes its timers after every message.
             DriverMessage::Elapsed => {}
-            DriverMessage::ReadMarks => self.drop_needless_plans(),
+            DriverMessage::ReadMarks => self.drop_obsolete_retries(),
             DriverMessage::Retire => self.is_ending = true,
-            DriverMessage::Replaced => self.pass_finished(),
+            DriverMessage::Replaced => self.pass_done_gate(),
             DriverMessage::Shutdown => {
                 self.is_ending = true;
                 self.backlog.clear();
@@ -233,7 +233,7 @@ impl Driver {
             }
             DriverMessage::Replied { command, sent, reply } => {
                 if let Some(attempt) = &mut self.attempt {
-                    attempt.has_unanswered |= matches!(reply, Reply::Unknown | Reply::NotSent);
+                    attempt.has_unanswered_command |= matches!(reply, Reply::Unknown | Reply::NotSent);
                 }
                 self.inputs.push_back(Input::Reply { command, sent, reply });
             }
@@ -251,7 +251,7 @@ impl Driver {
         let at = now();
         if self.strategy_timer().is_some_and(|timer| timer <= at) {
             self.use_turn();
-            self.last_timer = at;
+            self.last_timer_at = at;
             self.inputs.push_back(Input::Timer);
         }
         self.poll_retries(at);
@@ -268,7 +268,7 @@ impl Driver {
             if let Some(input) = self.inputs.pop_front() {
                 let outputs = self.step_strategy(input);
                 self.perform(outputs.into(), None);
-            } else if let Some(attempt) = self.blocking.take() {
+            } else if let Some(attempt) = self.blocking_attempt.take() {
                 self.context.flush();
                 // Block the replica's event loop on purpose: no message is handled and no lock is renewed meanwhile.
                 super::handler::block(self.attempt.as_ref().map_or(Duration::ZERO, |attempt| attempt.work));
@@ -286,7 +286,7 @@ impl Driver {
 
     fn step_strategy(&mut self, input: Input) -> Vec<Output<AnyOp>> {
         let from = self.strategy.state();
-        let name = <&str>::from(&input);
+        let input_name = <&str>::from(&input);
         let now = now();
         self.strategy.set_wall_clock(self.context.wall_us());
         let outputs = self.strategy.on(now, input);
@@ -299,7 +299,7 @@ impl Driver {
             // it with the input's name.
             let on = match (labels.next(), labels.next()) {
                 (Some((_, on, _)), None) => on,
-                _ => name,
+                _ => input_name,
             };
             self.context.emit_buffered(Kind::Strategy {
                 attempt: self.attempt.as_ref().map(|attempt| attempt.id.clone()),

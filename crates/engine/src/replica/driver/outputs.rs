@@ -30,21 +30,21 @@ enum OutputAction {
     Reject(Input),
 }
 
-fn has_passed(not_after: Option<At>) -> bool {
+fn is_past(not_after: Option<At>) -> bool {
     not_after.is_some_and(|end| now() >= end)
 }
 
 impl Driver {
     /// Performs outputs in order, until one must wait at a gate.
     ///
-    /// `passed` is the name of the command that has just passed its gate. Consecutive commands with the same name
-    /// skip the gate, so that Redlock sends its five commands together. An effect that has passed the gate `check`
+    /// `passed_command` is the name of the command that has just passed its gate. Consecutive commands with the same
+    /// name skip the gate, so that Redlock sends its five commands together. An effect that has passed the gate `check`
     /// is named here too.
-    pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<AnyOp>>, mut passed: Option<CommandName>) {
+    pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<AnyOp>>, mut passed_command: Option<CommandName>) {
         while let Some(output) = outputs.pop_front() {
-            match self.decide(&output, passed) {
+            match self.action_for(&output, passed_command) {
                 OutputAction::Perform => {
-                    passed = command_name(&output);
+                    passed_command = command_name(&output);
                     self.execute(output);
                 }
                 OutputAction::Reject(input) => self.inputs.push_back(input),
@@ -73,14 +73,14 @@ impl Driver {
         match output {
             Some(Output::Send { op, .. }) => (op.wire.text.to_owned(), op.wire.params.clone()),
             Some(Output::Effect { attempt, epoch, .. }) => {
-                let request = self.effect_of(attempt, *epoch).map(|effect| self.sink.request(effect));
+                let request = self.build_effect(attempt, *epoch).map(|effect| self.sink.request(effect));
                 (request.map(|request| request.text()).unwrap_or_default(), Vec::new())
             }
             _ => Default::default(),
         }
     }
 
-    fn effect_of(&mut self, attempt: &AttemptId, epoch: Option<u64>) -> Option<Effect> {
+    fn build_effect(&mut self, attempt: &AttemptId, epoch: Option<u64>) -> Option<Effect> {
         let current = self.current_attempt(attempt)?;
         let (lock, slot, token) = (current.lock.clone(), current.slot.clone(), current.token.clone());
         Some(Effect { attempt: attempt.clone(), lock, slot, epoch, token })
@@ -93,17 +93,17 @@ impl Driver {
             return self.perform(waiting.outputs, Some(CommandName::Effect));
         }
         if let Some(output) = waiting.outputs.pop_front() {
-            let passed = command_name(&output);
+            let passed_command = command_name(&output);
             self.execute(output);
-            self.perform(waiting.outputs, passed);
+            self.perform(waiting.outputs, passed_command);
         }
     }
 
-    fn decide(&mut self, output: &Output<AnyOp>, passed: Option<CommandName>) -> OutputAction {
+    fn action_for(&mut self, output: &Output<AnyOp>, passed_command: Option<CommandName>) -> OutputAction {
         let (attempt, gate, retry, until) = match output {
             Output::Send { attempt: Some(attempt), op, retry, .. } => {
                 let name = op.wire.name;
-                if passed == Some(name) {
+                if passed_command == Some(name) {
                     return OutputAction::Perform;
                 }
                 (attempt, Gate::Send(Some(name)), *retry, None)
@@ -129,19 +129,19 @@ impl Driver {
                 (attempt, Gate::Enter, false, None)
             }
             Output::Effect { attempt, not_after: Some(_), .. }
-                if passed != Some(CommandName::Effect) && self.gates.closed_at(&Gate::Check, false) =>
+                if passed_command != Some(CommandName::Effect) && self.gates.closed_at(&Gate::Check, false) =>
             {
                 return OutputAction::Wait(attempt.clone(), Gate::Check, None);
             }
             // This is the last lease check before the effect is sent. The lease is not checked again when the attempt
             // resumes from the `effect` gate.
-            Output::Effect { attempt, not_after, .. } if has_passed(*not_after) => {
+            Output::Effect { attempt, not_after, .. } if is_past(*not_after) => {
                 return OutputAction::Reject(Input::EffectRefused { attempt: attempt.clone() });
             }
             Output::Effect { attempt, .. } => (attempt, Gate::Effect, false, None),
             Output::Leave { attempt, not_after, forced, .. } => {
                 self.withdraw_commands(attempt);
-                if *forced || has_passed(*not_after) {
+                if *forced || is_past(*not_after) {
                     return OutputAction::Perform;
                 }
                 (attempt, Gate::Leave, false, *not_after)
@@ -153,9 +153,9 @@ impl Driver {
             | Output::Stop { .. }
             | Output::Finish { .. } => return OutputAction::Perform,
         };
-        let is_repeat = retry && self.attempt.as_ref().is_some_and(|attempt| attempt.has_unanswered);
-        let is_own_step = is_repeat && self.setup.is_in_lockstep() && gate != Gate::Send(Some(CommandName::Renew));
-        if self.gates.closed_at(&gate, retry) || (is_own_step && self.gates.are_enabled()) {
+        let is_repeat = retry && self.attempt.as_ref().is_some_and(|attempt| attempt.has_unanswered_command);
+        let needs_own_step = is_repeat && self.setup.is_in_lockstep() && gate != Gate::Send(Some(CommandName::Renew));
+        if self.gates.closed_at(&gate, retry) || (needs_own_step && self.gates.are_enabled()) {
             OutputAction::Wait(attempt.clone(), gate, until)
         } else {
             OutputAction::Perform
@@ -163,9 +163,9 @@ impl Driver {
     }
 
     fn withdraw_commands(&mut self, attempt: &AttemptId) {
-        let any = Gate::Send(None);
+        let any_send_gate = Gate::Send(None);
         while let Some(waiting) =
-            self.gates.take_first(|waiting| waiting.attempt == *attempt && any.covers(&waiting.gate))
+            self.gates.take_first(|waiting| waiting.attempt == *attempt && any_send_gate.covers(&waiting.gate))
         {
             self.reject_output(waiting);
         }
@@ -182,7 +182,7 @@ impl Driver {
                 Some(StoreSession::Coordinator(store)) => store.discard(),
                 Some(StoreSession::Adapter(_)) | None => {}
             },
-            Output::Enter { attempt, not_after, .. } if has_passed(not_after) => {
+            Output::Enter { attempt, not_after, .. } if is_past(not_after) => {
                 self.inputs.push_back(Input::EnterRefused { attempt });
             }
             Output::Enter { attempt, epoch, .. } => self.enter(attempt, epoch),
@@ -243,7 +243,7 @@ impl Driver {
         let params: Vec<Param> = wire.params.into_iter().map(fill_in).collect();
         let request = (wire.language == CommandLanguage::Adapter).then(|| own::protocol::request(wire.text, &params));
         let params = if request.is_some() { Vec::new() } else { params };
-        self.has_sent = true;
+        self.has_sent_commands = true;
         let sent_us = context.emit_buffered(Kind::Sent {
             attempt: attempt.clone(),
             lock: lock.clone(),
@@ -260,7 +260,7 @@ impl Driver {
         });
         let sent = lease_time_at(sent_us);
         let deadline = Instant::now() + Duration::from_millis(timeout_ms);
-        let answered = move |reply: Reply| {
+        let on_answer = move |reply: Reply| {
             let took_us = now_us().saturating_sub(sent_us);
             let name = wire.name.into();
             context.emit_buffered(Kind::Answered { attempt, lock, command, name, reply: reply.clone(), took_us });
@@ -271,22 +271,22 @@ impl Driver {
         };
         match self.stores.get(&session) {
             Some(StoreSession::Coordinator(store)) => {
-                store.call(PostgresCall { text: wire.text, params }, deadline, answered)
+                store.call(PostgresCall { text: wire.text, params }, deadline, on_answer)
             }
             Some(StoreSession::Postgres(store)) if op.needs_same_connection => {
-                store.call_on_same_connection(PostgresCall { text: wire.text, params }, deadline, answered);
+                store.call_on_same_connection(PostgresCall { text: wire.text, params }, deadline, on_answer);
             }
             Some(StoreSession::Postgres(store)) => {
-                store.call(PostgresCall { text: wire.text, params }, deadline, answered)
+                store.call(PostgresCall { text: wire.text, params }, deadline, on_answer)
             }
             Some(StoreSession::Redis(store)) => {
                 let call = redis::RedisCall { name: wire.name, language: wire.language, text: wire.text, params, keys };
-                store.call(call, deadline, answered);
+                store.call(call, deadline, on_answer);
             }
             Some(StoreSession::Adapter(adapter)) => {
-                adapter.call(wire.name.as_str(), request.unwrap_or_default(), answered)
+                adapter.call(wire.name.as_str(), request.unwrap_or_default(), on_answer)
             }
-            None => answered(Reply::NotSent),
+            None => on_answer(Reply::NotSent),
         }
     }
 
@@ -302,12 +302,12 @@ impl Driver {
         current.set_state(&context, TaskState::Running);
         self.inputs.push_back(Input::Entered { attempt: attempt.clone() });
         if kind.blocks() {
-            self.blocking = Some(attempt);
+            self.blocking_attempt = Some(attempt);
             return;
         }
         let id = attempt.clone();
-        let ended = move |how| drop(messages.send(DriverMessage::WorkEnded(id, how)));
-        match handler::start(kind, work, ended) {
+        let on_end = move |how| drop(messages.send(DriverMessage::WorkEnded(id, how)));
+        match handler::start(kind, work, on_end) {
             Ok(handler) => {
                 if let Some(current) = self.current_attempt(&attempt) {
                     current.handler = Some(handler);
@@ -322,7 +322,7 @@ impl Driver {
 
     fn send_effect(&mut self, attempt: AttemptId, epoch: Option<u64>, within: Option<Session>) {
         let (context, messages) = (self.context.clone(), self.messages.clone());
-        let Some(effect) = self.effect_of(&attempt, epoch) else { return };
+        let Some(effect) = self.build_effect(&attempt, epoch) else { return };
         let needs_commit = within.is_some() && self.info.lock_at.binding() == Some(Binding::Transaction);
         if let Some(current) = self.current_attempt(&attempt).filter(|_| needs_commit) {
             current.mark = DoneMarkState::AfterCommit;
@@ -340,7 +340,7 @@ impl Driver {
             text,
         });
         self.inputs.push_back(Input::EffectSent { attempt: attempt.clone() });
-        let answered = move |answer: EffectAnswer| {
+        let on_answer = move |answer: EffectAnswer| {
             let took_us = now_us().saturating_sub(sent_us);
             context.emit(Kind::EffectAnswered { attempt: attempt.clone(), answer: answer.clone(), took_us });
             let _ = messages.send(DriverMessage::EffectAnswered(attempt, answer));
@@ -349,7 +349,7 @@ impl Driver {
             Some(StoreSession::Postgres(store)) => Some(store),
             _ => None,
         });
-        self.sink.send(request, transaction, answered);
+        self.sink.send(request, transaction, on_answer);
     }
 }
 

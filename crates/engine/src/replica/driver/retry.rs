@@ -23,12 +23,12 @@ use crate::protocol::done_marks::DoneMarks;
 use crate::replica::context::now;
 
 /// The most slots of one schedule that wait for a retry. Further ones stay skipped.
-const MAX_PLANS: usize = 20;
+const MAX_PLANNED_RETRIES: usize = 20;
 /// The pause between two retries of a schedule doubles from the first to the longest, however many slots wait.
 const FIRST_PAUSE_MS: u64 = 500;
 const LONGEST_PAUSE_MS: u64 = 5000;
 /// How often the marks of the waiting slots are read.
-const LOOK_EVERY_MS: u64 = 50;
+const MARK_POLL_INTERVAL_MS: u64 = 50;
 
 /// How an attempt came about.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub(super) enum DoneMarkState {
 
 struct PlannedRetry {
     /// The attempt that skipped the slot.
-    after: AttemptId,
+    skipped_by: AttemptId,
     due: DueSlot,
 }
 
@@ -59,19 +59,19 @@ pub(super) struct Retries {
     marks: DoneMarks,
     plans: VecDeque<PlannedRetry>,
     pause_ms: u64,
-    next_try: At,
-    next_look: At,
+    next_retry_at: At,
+    next_mark_poll: At,
 }
 
 impl Retries {
     pub(super) fn new() -> Retries {
         // A replica runs in the folder of its arena.
         let marks = DoneMarks::of_arena(Path::new("."));
-        Retries { marks, plans: VecDeque::new(), pause_ms: FIRST_PAUSE_MS, next_try: At(0), next_look: At(0) }
+        Retries { marks, plans: VecDeque::new(), pause_ms: FIRST_PAUSE_MS, next_retry_at: At(0), next_mark_poll: At(0) }
     }
 
     pub(super) fn next_timer(&self) -> Option<At> {
-        (!self.plans.is_empty()).then_some(self.next_look)
+        (!self.plans.is_empty()).then_some(self.next_mark_poll)
     }
 
     /// Forgets the plan for a slot at which a new attempt begins.
@@ -79,15 +79,15 @@ impl Retries {
         self.plans.retain(|plan| plan.due.slot != due.slot);
     }
 
-    fn pause(&mut self, pause_ms: u64) {
+    fn set_pause(&mut self, pause_ms: u64) {
         self.pause_ms = pause_ms;
-        self.next_try = now().plus(pause_ms);
+        self.next_retry_at = now().plus(pause_ms);
     }
 }
 
 impl Driver {
     /// Marks the slot of an ending attempt as done, or plans its retry, if either is called for.
-    pub(super) fn mark_or_plan(&mut self, attempt: &RunningAttempt, outcome: Outcome, why: Why) {
+    pub(super) fn mark_done_or_plan_retry(&mut self, attempt: &RunningAttempt, outcome: Outcome, why: Why) {
         if outcome == Outcome::Executed && attempt.mark == DoneMarkState::AfterCommit {
             self.mark_done(attempt);
         }
@@ -95,20 +95,20 @@ impl Driver {
             return;
         }
         let retries = &mut self.retries;
-        let is_under_way = self.attempt.as_ref().is_some_and(|current| current.slot == attempt.slot);
-        if is_under_way || retries.plans.len() >= MAX_PLANS || retries.marks.has(&attempt.slot) {
+        let is_in_progress = self.attempt.as_ref().is_some_and(|current| current.slot == attempt.slot);
+        if is_in_progress || retries.plans.len() >= MAX_PLANNED_RETRIES || retries.marks.has(&attempt.slot) {
             return;
         }
         if attempt.kind != AttemptKind::First {
             let longest_ms = self.setup.lease_ms.clamp(FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
-            retries.pause((retries.pause_ms * 2).min(longest_ms));
+            retries.set_pause((retries.pause_ms * 2).min(longest_ms));
         } else if retries.plans.is_empty() {
-            retries.pause(FIRST_PAUSE_MS);
+            retries.set_pause(FIRST_PAUSE_MS);
         }
         let work_ms = u64::try_from(attempt.work.as_millis()).unwrap_or(u64::MAX);
         let due = DueSlot { slot: attempt.slot.clone(), lock: attempt.lock.clone(), by_timer: false, work_ms };
         retries.forget(&due);
-        retries.plans.push_back(PlannedRetry { after: attempt.id.clone(), due });
+        retries.plans.push_back(PlannedRetry { skipped_by: attempt.id.clone(), due });
         self.context.emit(Kind::RetryPlanned { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
     }
 
@@ -157,22 +157,23 @@ impl Driver {
 
     /// When the next retry begins by itself. `pass_time` stops there, as at any other timer.
     pub(super) fn next_retry(&self) -> Option<At> {
-        let begins = self.setup.gated == Gated::No && self.attempt.is_none() && !self.retries.plans.is_empty();
-        begins.then_some(self.retries.next_try)
+        let starts_by_itself =
+            self.setup.gated == Gated::No && self.attempt.is_none() && !self.retries.plans.is_empty();
+        starts_by_itself.then_some(self.retries.next_retry_at)
     }
 
     pub(super) fn poll_retries(&mut self, at: At) {
-        self.retries.next_look = at.plus(LOOK_EVERY_MS);
-        if self.setup.gated == Gated::No && at >= self.retries.next_try {
+        self.retries.next_mark_poll = at.plus(MARK_POLL_INTERVAL_MS);
+        if self.setup.gated == Gated::No && at >= self.retries.next_retry_at {
             self.start_retry();
         } else {
-            self.drop_needless_plans();
+            self.drop_obsolete_retries();
         }
     }
 
     /// Begins the retry that has waited longest, unless an attempt is under way.
     pub(super) fn start_retry(&mut self) {
-        self.drop_needless_plans();
+        self.drop_obsolete_retries();
         if self.attempt.is_none()
             && let Some(plan) = self.retries.plans.pop_front()
         {
@@ -181,12 +182,12 @@ impl Driver {
     }
 
     /// Drops the plans for slots that are done, or all plans if the driver is ending.
-    pub(super) fn drop_needless_plans(&mut self) {
-        self.retries.plans.retain(|PlannedRetry { after, due }| {
+    pub(super) fn drop_obsolete_retries(&mut self) {
+        self.retries.plans.retain(|PlannedRetry { skipped_by, due }| {
             let is_done = self.retries.marks.has(&due.slot);
             let is_needless = is_done || self.is_ending;
             if is_needless {
-                self.context.emit(Kind::RetryDropped { attempt: after.clone(), slot: due.slot.clone(), is_done });
+                self.context.emit(Kind::RetryDropped { attempt: skipped_by.clone(), slot: due.slot.clone(), is_done });
             }
             !is_needless
         });

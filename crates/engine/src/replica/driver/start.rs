@@ -32,14 +32,14 @@ pub(in crate::replica) struct DriverSpec {
 }
 
 /// How long a starting replica waits for a Redis node. One dead node out of five must not block the start.
-const NODE_LIMIT: Duration = Duration::from_secs(2);
+const NODE_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A session that is being opened for the first time.
 pub(in crate::replica) struct OpeningSession {
     /// Notified when the session is open.
-    pub(in crate::replica) first: oneshot::Receiver<()>,
+    pub(in crate::replica) opened: oneshot::Receiver<()>,
     /// Maximum time to wait for the session. `None` is no limit.
-    pub(in crate::replica) limit: Option<Duration>,
+    pub(in crate::replica) timeout: Option<Duration>,
 }
 
 /// Handle of a running driver.
@@ -68,25 +68,25 @@ impl Visitor for DriverSpec {
     type Out = Result<DriverHandle, Error>;
 
     fn visit<S: Strategy>(self, variant: Option<&'static str>) -> Result<DriverHandle, Error> {
-        let own = self.setup.of_replica(&self.context.name);
-        let strategy = S::new(&own, variant, &self.setup.host_of(&self.context.name));
-        self.start(Box::new(strategy), S::info(), variant, own)
+        let replica_setup = self.setup.of_replica(&self.context.name);
+        let strategy = S::new(&replica_setup, variant, &self.setup.host_of(&self.context.name));
+        self.start(Box::new(strategy), S::info(), variant, replica_setup)
     }
 }
 
 impl DriverSpec {
-    /// `own` is the set-up with the replica's overrides.
+    /// `replica_setup` is the set-up with the replica's overrides.
     fn start(
         self,
         strategy: Box<dyn AnyStrategy>,
         info: &'static StrategyInfo,
         variant: Option<&'static str>,
-        own: Setup,
+        replica_setup: Setup,
     ) -> Result<DriverHandle, Error> {
         let DriverSpec { context, schedule, setup, audit } = self;
         let settings = PostgresSettings::for_replica(&setup, &context.name);
         let (messages, inbox) = mpsc::unbounded_channel();
-        let limit = Duration::from_millis(own.store_timeout_ms);
+        let timeout = Duration::from_millis(replica_setup.store_timeout_ms);
         let mut openings = Vec::new();
         let mut stores = BTreeMap::new();
         for SessionSpec { session, to, mut prepare, needs_all_keys, settings: mut from_strategy } in strategy.sessions()
@@ -95,50 +95,50 @@ impl DriverSpec {
                 from_strategy.push(("synchronous_commit", "on".to_owned()));
             }
             let name = format!("{schedule}/{}", session.0);
-            let lost = messages.clone();
+            let lost_sender = messages.clone();
             let spec = session::SessionConfig {
                 endpoint: to,
                 name: name.clone(),
-                limit,
+                timeout,
                 settings: from_strategy.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
-                on_lost: Box::new(move || drop(lost.send(DriverMessage::SessionLost(session)))),
+                on_lost: Box::new(move || drop(lost_sender.send(DriverMessage::SessionLost(session)))),
             };
-            if let Some(lock) = own.strategy.own().filter(|_| domain::strategy::own::is_session(&name)) {
-                let (adapter, first) = session::adapter::AdapterSession::start(context.clone(), lock.to_owned(), spec);
-                openings.push(OpeningSession { first, limit: None });
+            if let Some(lock) = replica_setup.strategy.own().filter(|_| domain::strategy::own::is_session(&name)) {
+                let (adapter, opened) = session::adapter::AdapterSession::start(context.clone(), lock.to_owned(), spec);
+                openings.push(OpeningSession { opened, timeout: None });
                 stores.insert(session, StoreSession::Adapter(adapter));
                 continue;
             }
             if matches!(to, Endpoint::Redis(_)) {
                 let client = RedisClient::new(&context, to, &name, prepare, needs_all_keys).ok_or(Error::NoLink(to))?;
-                let (store, first) = SessionHandle::start(context.clone(), client, spec);
-                openings.push(OpeningSession { first, limit: Some(NODE_LIMIT) });
+                let (store, opened) = SessionHandle::start(context.clone(), client, spec);
+                openings.push(OpeningSession { opened, timeout: Some(NODE_CONNECT_TIMEOUT) });
                 stores.insert(session, StoreSession::Redis(store));
                 continue;
             }
             if to.is_coordinator() {
                 let client = CoordinatorClient::new(&context, to, &name).ok_or(Error::NoLink(to))?;
-                let (store, first) = SessionHandle::start(context.clone(), client, spec);
-                openings.push(OpeningSession { first, limit: Some(NODE_LIMIT) });
+                let (store, opened) = SessionHandle::start(context.clone(), client, spec);
+                openings.push(OpeningSession { opened, timeout: Some(NODE_CONNECT_TIMEOUT) });
                 stores.insert(session, StoreSession::Coordinator(store));
                 continue;
             }
-            if own.sink == SinkName::Ledger {
+            if replica_setup.sink == SinkName::Ledger {
                 // Prepare the ledger statement too, because the job's write may run in this session's transaction.
                 prepare.push(LEDGER);
             }
             let settings =
                 PostgresSettings { from_strategy, is_pooled: variant == Some(SHARED_SESSION), ..settings.clone() };
             let client = PostgresClient::new(&context, &name, &settings, prepare).ok_or(Error::NoLink(to))?;
-            let (store, first) = SessionHandle::start(context.clone(), client, spec);
-            openings.push(OpeningSession { first, limit: None });
+            let (store, opened) = SessionHandle::start(context.clone(), client, spec);
+            openings.push(OpeningSession { opened, timeout: None });
             stores.insert(session, StoreSession::Postgres(store));
         }
-        let (sink, first) = Sink::open(&context, &schedule, &own, &settings)?;
-        openings.push(OpeningSession { first, limit: None });
+        let (sink, opened) = Sink::open(&context, &schedule, &replica_setup, &settings)?;
+        openings.push(OpeningSession { opened, timeout: None });
         let driver = Driver {
-            gates: Gates::new(own.gated.clone()),
-            setup: own,
+            gates: Gates::new(replica_setup.gated.clone()),
+            setup: replica_setup,
             strategy,
             info,
             stores,
@@ -149,10 +149,10 @@ impl DriverSpec {
             retries: Retries::new(),
             turn: super::TurnState::NotNeeded,
             inputs: VecDeque::new(),
-            blocking: None,
-            last_timer: At(0),
+            blocking_attempt: None,
+            last_timer_at: At(0),
             is_ending: false,
-            has_sent: false,
+            has_sent_commands: false,
             messages: messages.clone(),
             inbox,
             context,

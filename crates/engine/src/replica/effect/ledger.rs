@@ -35,7 +35,7 @@ pub(super) fn text(call: &PostgresCall) -> String {
             Param::Text(text) | Param::Key(text) => format!("'{text}'"),
             Param::Int(int) => int.to_string(),
             Param::Time(us) => format!("{us} us"),
-            Param::Bool(truth) => truth.to_string(),
+            Param::Bool(value) => value.to_string(),
             Param::Null | Param::WallClock => "null".to_owned(),
         })
         .collect();

@@ -68,11 +68,11 @@ impl Sink {
         setup: &Setup,
         settings: &PostgresSettings,
     ) -> Result<(Sink, oneshot::Receiver<()>), Error> {
-        let limit = Duration::from_millis(setup.store_timeout_ms);
+        let timeout = Duration::from_millis(setup.store_timeout_ms);
         let spec = |endpoint, name: &str| session::SessionConfig {
             endpoint,
             name: name.to_owned(),
-            limit,
+            timeout,
             settings: Default::default(),
             on_lost: Box::new(|| {}),
         };
@@ -112,7 +112,7 @@ impl Sink {
         &self,
         request: SinkRequest,
         transaction: Option<&SessionHandle<PostgresClient>>,
-        answered: impl FnOnce(EffectAnswer) + 'static,
+        on_answer: impl FnOnce(EffectAnswer) + 'static,
     ) {
         let deadline = Instant::now() + self.timeout;
         match (request, &self.target) {
@@ -123,17 +123,17 @@ impl Sink {
                     if answer == EffectAnswer::Unknown {
                         session.discard();
                     }
-                    answered(answer);
+                    on_answer(answer);
                 });
             }
-            (SinkRequest::Ledger(call), SinkSession::Ledger(own, _)) => {
-                let answered = move |reply| answered(ledger::answer(reply));
+            (SinkRequest::Ledger(call), SinkSession::Ledger(ledger_session, _)) => {
+                let on_answer = move |reply| on_answer(ledger::answer(reply));
                 match transaction {
-                    Some(transaction) => transaction.call_on_same_connection(call, deadline, answered),
-                    None => own.call(call, deadline, answered),
+                    Some(transaction) => transaction.call_on_same_connection(call, deadline, on_answer),
+                    None => ledger_session.call(call, deadline, on_answer),
                 }
             }
-            (_, _) => answered(EffectAnswer::Unknown),
+            (_, _) => on_answer(EffectAnswer::Unknown),
         }
     }
 }

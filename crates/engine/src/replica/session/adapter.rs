@@ -42,11 +42,12 @@ impl AdapterSession {
         lock: String,
         spec: SessionConfig,
     ) -> (AdapterSession, oneshot::Receiver<()>) {
-        let ((requests, inbox), (opened, first)) = (mpsc::unbounded_channel(), oneshot::channel());
+        let (requests, inbox) = mpsc::unbounded_channel();
+        let (opened_sender, opened_receiver) = oneshot::channel();
         let cancels = Rc::new(Notify::new());
         let session = AdapterSession { requests, cancels: cancels.clone() };
         let hello = context.adapters.addresses.hello(&context.name, &context.session_name(&spec.name));
-        session.call("hello", hello, move |_| _ = opened.send(()));
+        session.call("hello", hello, move |_| _ = opened_sender.send(()));
         tokio::task::spawn_local(async move {
             let Some(program) = context.adapters.programs.get(&lock) else {
                 crash(&context, "was not named with --lock")
@@ -56,10 +57,13 @@ impl AdapterSession {
             let children = adapter.descendants();
             adapter.close().await;
             kill_all(
-                children.into_iter().filter(|(pid, at)| processes::started(*pid) == Some(*at)).map(|(pid, _)| pid),
+                children
+                    .into_iter()
+                    .filter(|(pid, started_at)| processes::started(*pid) == Some(*started_at))
+                    .map(|(pid, _)| pid),
             );
         });
-        (session, first)
+        (session, opened_receiver)
     }
 
     pub(in crate::replica) fn call(&self, op: &'static str, line: String, answer: impl FnOnce(Reply) + 'static) {
@@ -80,23 +84,23 @@ async fn serve(
     cancels: &Notify,
     spec: &SessionConfig,
 ) {
-    let mut open = None::<AdapterCall>;
-    let mut asked_for = BTreeSet::new();
+    let mut pending_call = None::<AdapterCall>;
+    let mut requested_locks = BTreeSet::new();
     // The losses since the latest answer. A library may report one many times.
-    let mut reported = BTreeSet::new();
+    let mut reported_losses = BTreeSet::new();
     loop {
         let message = tokio::select! {
             biased;
             message = adapter.receive() => message.unwrap_or_else(|failure| crash(context, failure)),
-            request = inbox.recv(), if open.is_none() => {
+            request = inbox.recv(), if pending_call.is_none() => {
                 let Some(request) = request else { return };
                 adapter.send(request.op, &request.line).await;
-                asked_for.extend(request.lock());
-                open = Some(request);
+                requested_locks.extend(request.lock());
+                pending_call = Some(request);
                 continue;
             }
             () = cancels.notified() => {
-                if open.is_some() {
+                if pending_call.is_some() {
                     adapter.cancel().await;
                 }
                 continue;
@@ -106,14 +110,14 @@ async fn serve(
             AdapterMessage::Output(text) => _ = context.emit(Kind::AdapterOutput { text }),
             AdapterMessage::Lost(lock) => {
                 // An adapter for one name may write anything here, such as its key in the store.
-                let lock = lock.filter(|lock| asked_for.contains(lock));
-                if reported.insert(lock.clone()) {
+                let lock = lock.filter(|lock| requested_locks.contains(lock));
+                if reported_losses.insert(lock.clone()) {
                     context.emit(Kind::AdapterOutput { text: Loss { lock }.line() });
                     (spec.on_lost)();
                 }
             }
             AdapterMessage::Answer { line, answer } => {
-                let Some(request) = open.take() else { continue };
+                let Some(request) = pending_call.take() else { continue };
                 if request.op == "hello" {
                     let text = shortened(&line, 300);
                     if answer.success != Some(true) {
@@ -121,8 +125,8 @@ async fn serve(
                     }
                     context.emit(Kind::AdapterOutput { text });
                 }
-                reported.clear();
-                (request.answer)(Reply::Adapter { line, valid_until: answer.valid_until_ms.map(on_lease_clock) });
+                reported_losses.clear();
+                (request.answer)(Reply::Adapter { line, valid_until: answer.valid_until_ms.map(to_lease_time) });
             }
         }
     }
@@ -130,7 +134,7 @@ async fn serve(
 
 /// Converts a Unix time reported by an adapter to the replica's lease clock. Ignores injected clock offsets, because
 /// adapters read the machine's real clock.
-fn on_lease_clock(wall_ms: u64) -> At {
+fn to_lease_time(wall_ms: u64) -> At {
     // Read the lease clock first. If the process is paused between the two readings, the lease then gets shorter, not
     // longer.
     now().plus(wall_ms).minus(chrono::Utc::now().timestamp_millis().unsigned_abs())

@@ -13,7 +13,7 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-use super::{Client, ConnectionError, with_limit};
+use super::{Client, ConnectionError, with_timeout};
 use crate::protocol::bank::{BankReply, SETTLEMENTS_PATH};
 use crate::protocol::session::SESSION_HEADER;
 use crate::replica::context::ReplicaContext;
@@ -54,9 +54,9 @@ impl Client for BankClient {
     const UNKNOWN: EffectAnswer = EffectAnswer::Unknown;
 
     async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
-        let stream = with_limit(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
+        let stream = with_timeout(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
         stream.set_nodelay(true)?;
-        let (requests, connection) = with_limit(limit, handshake(TokioIo::new(stream))).await?;
+        let (requests, connection) = with_timeout(limit, handshake(TokioIo::new(stream))).await?;
         Ok(Conn { requests, io: tokio::task::spawn_local(connection) })
     }
 

@@ -7,7 +7,7 @@ use domain::ids::Endpoint;
 use tokio::sync::Mutex;
 
 use super::postgres::PostgresCall;
-use super::{Client, ConnectionError, with_limit};
+use super::{Client, ConnectionError, with_timeout};
 use crate::link::Upstream;
 use crate::replica::context::{ReplicaContext, skipped_time};
 use crate::stores::coordinators::etcd::EtcdClient;
@@ -48,7 +48,7 @@ impl Client for CoordinatorClient {
 
     async fn open(&self, limit: Duration) -> Result<Option<EtcdClient>, ConnectionError> {
         let CoordinatorClient::Etcd { link, name, prefix } = self else { return Ok(None) };
-        with_limit(limit, EtcdClient::connect(link, name, prefix)).await.map(Some)
+        with_timeout(limit, EtcdClient::connect(link, name, prefix)).await.map(Some)
     }
 
     async fn call(

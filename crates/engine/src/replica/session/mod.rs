@@ -51,12 +51,12 @@ pub(super) trait Client: 'static {
 pub(super) struct SessionHandle<C: Client> {
     requests: mpsc::UnboundedSender<SessionRequest<C>>,
     /// Number of the connection that carried the latest call, from 1.
-    last_used: Rc<Cell<u64>>,
+    last_used_connection: Rc<Cell<u64>>,
 }
 
 impl<C: Client> Clone for SessionHandle<C> {
     fn clone(&self) -> Self {
-        SessionHandle { requests: self.requests.clone(), last_used: self.last_used.clone() }
+        SessionHandle { requests: self.requests.clone(), last_used_connection: self.last_used_connection.clone() }
     }
 }
 
@@ -65,7 +65,7 @@ pub(super) struct SessionConfig {
     /// The session's name, unique within the replica.
     pub(super) name: String,
     /// The timeout for each round trip while reconnecting.
-    pub(super) limit: Duration,
+    pub(super) timeout: Duration,
     /// The session's settings, for the event log.
     pub(super) settings: BTreeMap<String, String>,
     /// Called when the connection is lost unexpectedly. `SessionHandle::discard` does not trigger it.
@@ -86,24 +86,24 @@ struct QueuedCall<C: Client> {
 }
 
 /// The timeout for each round trip of the initial connect. It is generous, because all replicas of a run start at once.
-const FIRST_LIMIT: Duration = Duration::from_secs(2);
-/// The initial reconnect backoff. It doubles after each failure, up to `MAX_PAUSE_MS`.
-const PAUSE_MS: u64 = 15;
-const MAX_PAUSE_MS: u64 = 250;
+const FIRST_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// The initial reconnect backoff. It doubles after each failure, up to `MAX_BACKOFF_MS`.
+const FIRST_BACKOFF_MS: u64 = 15;
+const MAX_BACKOFF_MS: u64 = 250;
 /// How many times to yield before declaring a timeout. Yielding lets other tasks read a reply that has already arrived.
-const YIELDS: usize = 8;
+const YIELD_COUNT: usize = 8;
 
 /// A timeout that no run lives to see.
 const NEVER: Duration = Duration::from_secs(365 * 86_400);
 
 /// The timeout of a payment or an audit row. In lockstep they wait for as long as a fault holds them back.
-pub(super) fn long_timeout(setup: &Setup, least: Duration) -> Duration {
-    if setup.is_in_lockstep() { NEVER } else { (Duration::from_millis(setup.store_timeout_ms) * 10).max(least) }
+pub(super) fn long_timeout(setup: &Setup, minimum: Duration) -> Duration {
+    if setup.is_in_lockstep() { NEVER } else { (Duration::from_millis(setup.store_timeout_ms) * 10).max(minimum) }
 }
 
 /// Lets all ready tasks run.
 pub(super) async fn yield_to_ready_tasks() {
-    for _ in 0..YIELDS {
+    for _ in 0..YIELD_COUNT {
         tokio::task::yield_now().await;
     }
 }
@@ -116,9 +116,9 @@ impl<C: Client> SessionHandle<C> {
         spec: SessionConfig,
     ) -> (SessionHandle<C>, oneshot::Receiver<()>) {
         let (requests, inbox) = mpsc::unbounded_channel();
-        let (opened, first) = oneshot::channel();
-        let last_used = Rc::new(Cell::new(0));
-        let session = SessionHandle { requests, last_used: last_used.clone() };
+        let (opened, opened_receiver) = oneshot::channel();
+        let last_used_connection = Rc::new(Cell::new(0));
+        let session = SessionHandle { requests, last_used_connection: last_used_connection.clone() };
         let task = SessionTask {
             context,
             client,
@@ -126,11 +126,11 @@ impl<C: Client> SessionHandle<C> {
             inbox,
             queue: VecDeque::new(),
             opened: Some(opened),
-            number: 0,
-            last_used,
+            connection_number: 0,
+            last_used_connection,
         };
         tokio::task::spawn_local(task.run());
-        (session, first)
+        (session, opened_receiver)
     }
 
     /// Sends a call. The `answer` callback receives the reply, or a failure shortly after `deadline`.
@@ -149,7 +149,7 @@ impl<C: Client> SessionHandle<C> {
         self.queue(QueuedCall {
             call,
             deadline,
-            only_on_connection: Some(self.last_used.get()),
+            only_on_connection: Some(self.last_used_connection.get()),
             answer: Box::new(answer),
         });
     }
@@ -176,9 +176,9 @@ struct SessionTask<C: Client> {
     queue: VecDeque<QueuedCall<C>>,
     opened: Option<oneshot::Sender<()>>,
     /// Number of the current connection, from 1.
-    number: u64,
+    connection_number: u64,
     /// The sequence number of the connection that carried the latest call. Shared with the `SessionHandle` handles.
-    last_used: Rc<Cell<u64>>,
+    last_used_connection: Rc<Cell<u64>>,
 }
 
 enum CallResult<C: Client> {
@@ -192,7 +192,7 @@ enum CallResult<C: Client> {
 impl<C: Client> SessionTask<C> {
     async fn run(mut self) {
         while let Some(conn) = self.open().await {
-            self.number += 1;
+            self.connection_number += 1;
             self.context.emit(Kind::SessionOpened {
                 endpoint: self.spec.endpoint,
                 session: self.spec.name.clone(),
@@ -217,17 +217,17 @@ impl<C: Client> SessionTask<C> {
 
     /// Connects, with retries. `None` if all handles were dropped.
     async fn open(&mut self) -> Option<C::Conn> {
-        let mut pause_ms = PAUSE_MS;
+        let mut backoff_ms = FIRST_BACKOFF_MS;
         loop {
-            let limit = if self.opened.is_some() { FIRST_LIMIT } else { self.spec.limit };
+            let limit = if self.opened.is_some() { FIRST_CONNECT_TIMEOUT } else { self.spec.timeout };
             let SessionTask { client, inbox, queue, context, .. } = self;
             match queue_calls_during(context, inbox, queue, client.open(limit)).await? {
                 Ok(conn) => return Some(conn),
                 Err(error) => tracing::debug!("{}: {error}", self.spec.name),
             }
-            let jittered = pause_ms / 2 + u64::from(context.random_jitter()) % pause_ms;
+            let jittered = backoff_ms / 2 + u64::from(context.random_jitter()) % backoff_ms;
             queue_calls_during(context, inbox, queue, sleep(Duration::from_millis(jittered))).await?;
-            pause_ms = (pause_ms * 2).min(MAX_PAUSE_MS);
+            backoff_ms = (backoff_ms * 2).min(MAX_BACKOFF_MS);
         }
     }
 
@@ -250,12 +250,12 @@ impl<C: Client> SessionTask<C> {
                 },
             };
             if Instant::now() + repeated_time() >= pending.deadline
-                || pending.only_on_connection.is_some_and(|number| number != self.number)
+                || pending.only_on_connection.is_some_and(|number| number != self.connection_number)
             {
                 (pending.answer)(C::NOT_SENT);
                 continue;
             }
-            self.last_used.set(self.number);
+            self.last_used_connection.set(self.connection_number);
             let SessionTask { client, inbox, queue, context, .. } = self;
             let call_result =
                 await_answer(context, inbox, queue, client.call(&mut conn, pending.call), pending.deadline).await;
@@ -298,9 +298,9 @@ async fn queue_calls_during<C: Client, T>(
                 SessionRequest::Call(pending) => queue.push_back(pending),
                 SessionRequest::Discard => {}
             },
-            now = time_out(context, earliest) => {
-                while let Some(over) = queue.iter().position(|pending| pending.deadline <= now) {
-                    if let Some(pending) = queue.remove(over) {
+            now = wait_for_deadline(context, earliest) => {
+                while let Some(expired_index) = queue.iter().position(|pending| pending.deadline <= now) {
+                    if let Some(pending) = queue.remove(expired_index) {
                         (pending.answer)(C::NOT_SENT);
                     }
                 }
@@ -310,19 +310,19 @@ async fn queue_calls_during<C: Client, T>(
 }
 
 /// Waits for a deadline, or for the order to time out early. Returns the deadline.
-async fn time_out(context: &ReplicaContext, deadline: Option<Instant>) -> Instant {
+async fn wait_for_deadline(context: &ReplicaContext, deadline: Option<Instant>) -> Instant {
     let Some(deadline) = deadline else { return std::future::pending().await };
     loop {
-        let ends = deadline - repeated_time();
-        let left = ends.saturating_duration_since(Instant::now());
-        if left >= NEVER / 2 {
+        let real_deadline = deadline - repeated_time();
+        let time_left = real_deadline.saturating_duration_since(Instant::now());
+        if time_left >= NEVER / 2 {
             return std::future::pending().await;
         }
-        let _listed = context.list_timer(now().plus(left.as_millis() as u64 + 1));
+        let _registration = context.register_timer(now().plus(time_left.as_millis() as u64 + 1));
         tokio::select! {
-            () = sleep_until(ends) => return deadline,
-            () = context.time_out.notified() => return deadline,
-            () = context.elapsed.notified() => {}
+            () = sleep_until(real_deadline) => return deadline,
+            () = context.timeout_requested.notified() => return deadline,
+            () = context.time_skipped.notified() => {}
         }
     }
 }
@@ -336,23 +336,23 @@ async fn await_answer<C: Client>(
     deadline: Instant,
 ) -> CallResult<C> {
     let mut answer = pin!(answer);
-    let answered =
+    let to_result =
         |answer: Result<C::Answer, ConnectionError>| answer.map_or_else(CallResult::Lost, CallResult::Answered);
     loop {
         tokio::select! {
             biased;
-            done = &mut answer => return answered(done),
+            done = &mut answer => return to_result(done),
             request = inbox.recv() => match request {
                 Some(SessionRequest::Call(pending)) => queue.push_back(pending),
                 Some(SessionRequest::Discard) => return CallResult::Discarded,
                 None => return CallResult::Abandoned,
             },
-            _ = time_out(context, Some(deadline)) => {
-                let mut turns = pin!(yield_to_ready_tasks());
+            _ = wait_for_deadline(context, Some(deadline)) => {
+                let mut yielding = pin!(yield_to_ready_tasks());
                 return tokio::select! {
                     biased;
-                    done = &mut answer => answered(done),
-                    () = &mut turns => CallResult::TimedOut,
+                    done = &mut answer => to_result(done),
+                    () = &mut yielding => CallResult::TimedOut,
                 };
             }
         }
@@ -360,7 +360,7 @@ async fn await_answer<C: Client>(
 }
 
 /// Applies a timeout to one step of opening a connection.
-async fn with_limit<T, E: Into<ConnectionError>>(
+async fn with_timeout<T, E: Into<ConnectionError>>(
     limit: Duration,
     step: impl Future<Output = Result<T, E>>,
 ) -> Result<T, ConnectionError> {

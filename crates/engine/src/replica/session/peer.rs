@@ -22,16 +22,16 @@ pub(super) struct SocketId {
 
 impl SocketId {
     /// All sockets of this process that are connected to a port.
-    pub(super) fn connected_to(to: u16) -> BTreeSet<SocketId> {
+    pub(super) fn connected_to(peer_port: u16) -> BTreeSet<SocketId> {
         let Ok(entries) = std::fs::read_dir("/dev/fd") else { return BTreeSet::new() };
-        let numbers: Vec<RawFd> =
+        let descriptors: Vec<RawFd> =
             entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
         let socket = |fd| {
             let peer: SockaddrIn = getpeername(fd).ok()?;
-            let own: SockaddrIn = getsockname(fd).ok()?;
-            (peer.port() == to).then_some(SocketId { fd, port: own.port() })
+            let local: SockaddrIn = getsockname(fd).ok()?;
+            (peer.port() == peer_port).then_some(SocketId { fd, port: local.port() })
         };
-        numbers.into_iter().filter_map(socket).collect()
+        descriptors.into_iter().filter_map(socket).collect()
     }
 
     /// Waits until the store has closed the connection or has announced that it will.

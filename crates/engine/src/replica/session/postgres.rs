@@ -14,7 +14,7 @@ use sqlx::{Arguments, AssertSqlSafe, Column, ConnectOptions, Either, Executor, R
 use tokio_stream::StreamExt;
 
 use super::peer::SocketId;
-use super::{Client, ConnectionError, with_limit};
+use super::{Client, ConnectionError, with_timeout};
 use crate::protocol::session::POOLER_SETTING;
 use crate::replica::context::ReplicaContext;
 
@@ -95,13 +95,14 @@ impl PostgresSettings {
     /// Builds one statement that applies all settings. It includes timeouts, so that a backend cannot keep locks after
     /// its replica has died.
     fn sql(&self) -> String {
-        let own = [("TimeZone", &self.time_zone), ("default_transaction_isolation", &self.isolation)];
-        let own = own.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?)));
-        let usual = [("statement_timeout", "30s"), ("client_connection_check_interval", "1s")];
+        let replica_settings = [("TimeZone", &self.time_zone), ("default_transaction_isolation", &self.isolation)];
+        let replica_settings = replica_settings.into_iter().filter_map(|(name, value)| Some((name, value.as_deref()?)));
+        let default_settings = [("statement_timeout", "30s"), ("client_connection_check_interval", "1s")];
         let from_strategy = self.from_strategy.iter().map(|(name, value)| (*name, value.as_str()));
-        let all = own.chain(usual).chain(from_strategy);
-        let set = |(name, value): (&str, &str)| format!("set_config('{name}', '{}', false)", value.replace('\'', "''"));
-        format!("select {}", all.map(set).collect::<Vec<_>>().join(", "))
+        let all = replica_settings.chain(default_settings).chain(from_strategy);
+        let set_config_call =
+            |(name, value): (&str, &str)| format!("set_config('{name}', '{}', false)", value.replace('\'', "''"));
+        format!("select {}", all.map(set_config_call).collect::<Vec<_>>().join(", "))
     }
 }
 
@@ -114,17 +115,17 @@ impl Client for PostgresClient {
 
     async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
         let (mut postgres, socket) = {
-            let _alone = self.context.connecting.lock().await;
+            let _connect_guard = self.context.postgres_connect_lock.lock().await;
             let before = SocketId::connected_to(self.port);
-            let postgres = with_limit(limit, self.options.connect()).await?;
+            let postgres = with_timeout(limit, self.options.connect()).await?;
             let socket = SocketId::connected_to(self.port).difference(&before).next().copied();
             (postgres, socket)
         };
         // Safe from SQL injection: the values come from the run's set-up, and `PostgresSettings::sql` quotes them.
-        with_limit(limit, postgres.execute(sqlx::raw_sql(AssertSqlSafe(self.settings.as_str())))).await?;
+        with_timeout(limit, postgres.execute(sqlx::raw_sql(AssertSqlSafe(self.settings.as_str())))).await?;
         let mut statements = HashMap::new();
         for &text in &self.prepare {
-            let statement = with_limit(limit, (&mut postgres).prepare(sqlx::SqlSafeStr::into_sql_str(text))).await?;
+            let statement = with_timeout(limit, (&mut postgres).prepare(sqlx::SqlSafeStr::into_sql_str(text))).await?;
             statements.insert(text, statement);
         }
         Ok(Conn { postgres, statements, socket })
@@ -139,18 +140,18 @@ impl Client for PostgresClient {
             Err(error) => return Ok(refused("parameter", &error.to_string())),
         };
         let mut results = conn.postgres.fetch_many(statement.query_with(arguments));
-        let (mut affected, mut first) = (0, None);
+        let (mut affected, mut first_row) = (0, None);
         loop {
             match results.next().await {
                 Some(Ok(Either::Left(done))) => affected += done.rows_affected(),
                 Some(Ok(Either::Right(row))) => {
-                    first.get_or_insert(row);
+                    first_row.get_or_insert(row);
                 }
                 Some(Err(error)) => return reply_from_error(error),
                 None => break,
             }
         }
-        Ok(Reply::Rows { affected, row: first.map(|row| values(&row)).unwrap_or_default() })
+        Ok(Reply::Rows { affected, row: first_row.map(|row| row_values(&row)).unwrap_or_default() })
     }
 
     async fn closed(&self, conn: &mut Conn) -> String {
@@ -202,43 +203,43 @@ fn encode(statement: &PgStatement, params: &[Param]) -> Result<PgArguments, Para
     }
     let mut arguments = PgArguments::default();
     for (param, wanted) in params.iter().zip(types) {
-        let unsuitable = || ParameterError::Type { param: param.clone(), wanted: wanted.name().to_owned() };
+        let type_error = || ParameterError::Type { param: param.clone(), wanted: wanted.name().to_owned() };
         let added = match (param, wanted.name()) {
             (Param::Null, _) => arguments.add(None::<i64>),
             (Param::Int(int), "INT8") => arguments.add(*int),
-            (Param::Int(int), "INT4") => arguments.add(i32::try_from(*int).map_err(|_| unsuitable())?),
-            (Param::Int(int), "INT2") => arguments.add(i16::try_from(*int).map_err(|_| unsuitable())?),
+            (Param::Int(int), "INT4") => arguments.add(i32::try_from(*int).map_err(|_| type_error())?),
+            (Param::Int(int), "INT2") => arguments.add(i16::try_from(*int).map_err(|_| type_error())?),
             (Param::Text(text), "TEXT" | "VARCHAR" | "NAME") => arguments.add(text.as_str()),
-            (Param::Bool(truth), "BOOL") => arguments.add(*truth),
+            (Param::Bool(flag), "BOOL") => arguments.add(*flag),
             (Param::Time(us), "TIMESTAMPTZ") => {
-                arguments.add(DateTime::<Utc>::from_timestamp_micros(*us).ok_or_else(unsuitable)?)
+                arguments.add(DateTime::<Utc>::from_timestamp_micros(*us).ok_or_else(type_error)?)
             }
-            _ => return Err(unsuitable()),
+            _ => return Err(type_error()),
         };
         added.map_err(ParameterError::Encoding)?;
     }
     Ok(arguments)
 }
 
-fn values(row: &PgRow) -> Vec<Param> {
-    (0..row.columns().len()).map(|at| value(row, at)).collect()
+fn row_values(row: &PgRow) -> Vec<Param> {
+    (0..row.columns().len()).map(|index| column_value(row, index)).collect()
 }
 
 /// Converts a column value into a `Param`. Unsupported types are decoded as text if possible, and otherwise shown as
 /// their type name.
-fn value(row: &PgRow, at: usize) -> Param {
-    let null = row.try_get_raw(at).map_or(true, |raw: PgValueRef<'_>| raw.is_null());
-    if null {
+fn column_value(row: &PgRow, index: usize) -> Param {
+    let is_null = row.try_get_raw(index).map_or(true, |raw: PgValueRef<'_>| raw.is_null());
+    if is_null {
         return Param::Null;
     }
-    let kind = row.column(at).type_info().name();
-    let read = match kind {
-        "INT8" => row.try_get(at).map(Param::Int),
-        "INT4" => row.try_get::<i32, _>(at).map(|int| Param::Int(int.into())),
-        "INT2" => row.try_get::<i16, _>(at).map(|int| Param::Int(int.into())),
-        "BOOL" => row.try_get(at).map(Param::Bool),
-        "TIMESTAMPTZ" => row.try_get::<DateTime<Utc>, _>(at).map(|time| Param::Time(time.timestamp_micros())),
-        _ => row.try_get(at).map(Param::Text),
+    let kind = row.column(index).type_info().name();
+    let decoded = match kind {
+        "INT8" => row.try_get(index).map(Param::Int),
+        "INT4" => row.try_get::<i32, _>(index).map(|int| Param::Int(int.into())),
+        "INT2" => row.try_get::<i16, _>(index).map(|int| Param::Int(int.into())),
+        "BOOL" => row.try_get(index).map(Param::Bool),
+        "TIMESTAMPTZ" => row.try_get::<DateTime<Utc>, _>(index).map(|time| Param::Time(time.timestamp_micros())),
+        _ => row.try_get(index).map(Param::Text),
     };
-    read.unwrap_or_else(|_| Param::Text(format!("({kind})")))
+    decoded.unwrap_or_else(|_| Param::Text(format!("({kind})")))
 }

@@ -13,7 +13,7 @@ use strategies::CommandLanguage;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
-use super::{Client, ConnectionError, with_limit};
+use super::{Client, ConnectionError, with_timeout};
 use crate::replica::context::ReplicaContext;
 use crate::stores::redis_sandbox::with_prelude;
 use crate::text::shortened;
@@ -94,7 +94,7 @@ impl RedisClient {
     async fn check_policy(&self, redis: &mut MultiplexedConnection, limit: Duration) {
         let mut get = redis::cmd("CONFIG");
         get.arg("GET").arg("maxmemory-policy");
-        let found: Vec<String> = match with_limit(limit, get.query_async(redis)).await {
+        let found: Vec<String> = match with_timeout(limit, get.query_async(redis)).await {
             Ok(found) => found,
             Err(error) => {
                 tracing::debug!("{}: {error}", self.endpoint);
@@ -120,34 +120,34 @@ impl Client for RedisClient {
     const UNKNOWN: Reply = Reply::Unknown;
 
     async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
-        let stream = with_limit(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
+        let stream = with_timeout(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
         stream.set_nodelay(true)?;
         let config = AsyncConnectionConfig::new().set_response_timeout(None).set_connection_timeout(None);
-        let made = MultiplexedConnection::new_with_config(&self.login, stream, config);
-        let (redis, io) = with_limit(limit, made).await?;
+        let connecting = MultiplexedConnection::new_with_config(&self.login, stream, config);
+        let (redis, io) = with_timeout(limit, connecting).await?;
         let mut conn = Conn { redis, io: tokio::task::spawn_local(io) };
         let redis = &mut conn.redis;
-        with_limit(limit, redis::cmd("CLIENT").arg("SETNAME").arg(&self.name).query_async::<()>(redis)).await?;
+        with_timeout(limit, redis::cmd("CLIENT").arg("SETNAME").arg(&self.name).query_async::<()>(redis)).await?;
         if self.needs_all_keys {
             self.check_policy(redis, limit).await;
         }
         for (script, _) in &self.scripts {
-            with_limit(limit, redis::cmd("SCRIPT").arg("LOAD").arg(script).query_async::<()>(redis)).await?;
+            with_timeout(limit, redis::cmd("SCRIPT").arg("LOAD").arg(script).query_async::<()>(redis)).await?;
         }
         Ok(conn)
     }
 
     async fn call(&self, conn: &mut Conn, call: RedisCall) -> Result<Reply, ConnectionError> {
         let RedisCall { name, language, text, params, keys } = call;
-        if let Some(own) = self.context.script(name) {
+        if let Some(learner_script) = self.context.script(name) {
             // The exercises let a script print, which Redis does not.
-            let text = with_prelude("local function print() end", own);
-            return reply(conn.redis.send_packed_command(&script("EVAL", &text, &params, keys)).await)
+            let text = with_prelude("local function print() end", learner_script);
+            return to_reply(conn.redis.send_packed_command(&script_command("EVAL", &text, &params, keys)).await)
                 .map(shortened_reply);
         }
-        let whole = match language {
+        let may_send_source = match language {
             CommandLanguage::Redis | CommandLanguage::Sql | CommandLanguage::Etcd | CommandLanguage::ZooKeeper => {
-                return reply(conn.redis.send_packed_command(&command(text, &params)).await);
+                return to_reply(conn.redis.send_packed_command(&build_command(text, &params)).await);
             }
             CommandLanguage::Lua => true,
             CommandLanguage::Adapter => return Ok(Reply::NotSent),
@@ -155,10 +155,10 @@ impl Client for RedisClient {
         };
         // If the script was not preloaded, send an empty hash, which makes Redis reply with `NOSCRIPT`.
         let hash = self.scripts.iter().find(|(known, _)| *known == text).map_or("", |(_, hash)| hash);
-        let answer = reply(conn.redis.send_packed_command(&script("EVALSHA", hash, &params, keys)).await);
+        let answer = to_reply(conn.redis.send_packed_command(&script_command("EVALSHA", hash, &params, keys)).await);
         match answer {
-            Ok(Reply::Refused { code, .. }) if code == NOSCRIPT && whole => {
-                reply(conn.redis.send_packed_command(&script("EVAL", text, &params, keys)).await)
+            Ok(Reply::Refused { code, .. }) if code == NOSCRIPT && may_send_source => {
+                to_reply(conn.redis.send_packed_command(&script_command("EVAL", text, &params, keys)).await)
             }
             answer => answer,
         }
@@ -172,46 +172,46 @@ impl Client for RedisClient {
 }
 
 /// Splits a command into words and inserts the parameters.
-fn command(text: &str, params: &[Param]) -> Cmd {
+fn build_command(text: &str, params: &[Param]) -> Cmd {
     let mut command = Cmd::new();
     for word in text.split(' ') {
-        let place = word.strip_prefix('$').and_then(|n| n.parse::<usize>().ok());
-        match place.and_then(|n| params.get(n.checked_sub(1)?)) {
-            Some(param) => command.arg(argument(param)),
+        let placeholder_number = word.strip_prefix('$').and_then(|n| n.parse::<usize>().ok());
+        match placeholder_number.and_then(|n| params.get(n.checked_sub(1)?)) {
+            Some(param) => command.arg(to_argument(param)),
             None => command.arg(word),
         };
     }
     command
 }
 
-/// Builds an `EVAL` or `EVALSHA` command. `which` is the script's source or hash.
-fn script(how: &str, which: &str, params: &[Param], keys: usize) -> Cmd {
-    let mut command = redis::cmd(how);
-    command.arg(which).arg(keys);
+/// Builds an `EVAL` or `EVALSHA` command. `source_or_hash` is the script's source or hash.
+fn script_command(command_name: &str, source_or_hash: &str, params: &[Param], keys: usize) -> Cmd {
+    let mut command = redis::cmd(command_name);
+    command.arg(source_or_hash).arg(keys);
     for param in params {
-        command.arg(argument(param));
+        command.arg(to_argument(param));
     }
     command
 }
 
-fn argument(param: &Param) -> String {
+fn to_argument(param: &Param) -> String {
     match param {
         Param::Null | Param::WallClock => String::new(),
         Param::Int(n) | Param::Time(n) => n.to_string(),
         Param::Text(text) | Param::Key(text) => text.clone(),
-        Param::Bool(truth) => i64::from(*truth).to_string(),
+        Param::Bool(flag) => i64::from(*flag).to_string(),
     }
 }
 
 /// Converts a Redis result into a `Reply`. Returns `Err` if the connection is lost.
-fn reply(answer: Result<Value, RedisError>) -> Result<Reply, ConnectionError> {
+fn to_reply(answer: Result<Value, RedisError>) -> Result<Reply, ConnectionError> {
     let refused = |code: &str, message: Option<&str>| Reply::Refused {
         code: code.to_owned(),
         message: message.unwrap_or_default().to_owned(),
     };
     match answer {
         Ok(Value::ServerError(error)) => Ok(refused(error.code(), error.details())),
-        Ok(value) => Ok(Reply::Redis(param(value))),
+        Ok(value) => Ok(Reply::Redis(to_param(value))),
         Err(error) => match error.code() {
             Some(code) => Ok(refused(code, error.detail())),
             None => Err(error.into()),
@@ -232,14 +232,14 @@ fn shortened_reply(reply: Reply) -> Reply {
 }
 
 /// Converts a Redis value into a `Param`. Unsupported types become their debug text.
-fn param(value: Value) -> Param {
+fn to_param(value: Value) -> Param {
     match value {
         Value::Nil => Param::Null,
         Value::Int(n) => Param::Int(n),
         Value::Okay => Param::Text("OK".to_owned()),
         Value::SimpleString(text) => Param::Text(text),
         Value::BulkString(bytes) => Param::Text(String::from_utf8_lossy(&bytes).into_owned()),
-        Value::Boolean(truth) => Param::Bool(truth),
+        Value::Boolean(flag) => Param::Bool(flag),
         other => Param::Text(format!("{other:?}")),
     }
 }
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn parameters_are_inserted_verbatim() {
         let params = [Param::Text("a b $3".to_owned()), Param::Text("t".to_owned()), Param::Int(3000)];
-        let set = command("SET $1 $2 NX PX $3", &params);
+        let set = build_command("SET $1 $2 NX PX $3", &params);
         assert_eq!(
             packed(&set),
             "*6\r\n$3\r\nSET\r\n$6\r\na b $3\r\n$1\r\nt\r\n$2\r\nNX\r\n$2\r\nPX\r\n$4\r\n3000\r\n"
@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn a_script_call_names_its_keys() {
-        let call = script("EVALSHA", "abc", &[Param::Text("lock:s".to_owned()), Param::Int(7)], 1);
+        let call = script_command("EVALSHA", "abc", &[Param::Text("lock:s".to_owned()), Param::Int(7)], 1);
         assert_eq!(packed(&call), "*5\r\n$7\r\nEVALSHA\r\n$3\r\nabc\r\n$1\r\n1\r\n$6\r\nlock:s\r\n$1\r\n7\r\n");
     }
 }

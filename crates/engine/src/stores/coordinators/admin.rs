@@ -14,7 +14,7 @@ use super::etcd::{EtcdClient, EtcdEntry, entries, number};
 use super::zookeeper::ZooKeeperClient;
 use crate::link::Upstream;
 
-const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub enum Admin {
     Etcd(EtcdClient),
@@ -39,7 +39,7 @@ impl Admin {
             client.execute("connect 60000", &[]).await?;
             Ok(Admin::ZooKeeper(Box::new(client)))
         };
-        timeout(CONNECT_LIMIT, connected).await?
+        timeout(CONNECT_TIMEOUT, connected).await?
     }
 
     pub async fn line(&mut self, lock: &str) -> io::Result<LockQueue> {

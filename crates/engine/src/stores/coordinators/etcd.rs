@@ -15,7 +15,7 @@ use tokio::net::{TcpStream, UnixStream};
 use tokio::task::JoinHandle;
 use tokio_util::either::Either;
 
-use super::{fill_in, plain_reply};
+use super::{fill_in_params, plain_reply};
 use crate::link::Upstream;
 use crate::protocol::session::SESSION_HEADER;
 
@@ -26,7 +26,7 @@ const NOT_FOUND: i64 = 5;
 const FAILED_PRECONDITION: i64 = 9;
 /// The gRPC status codes that leave a request's outcome open, because etcd may still execute it: `UNKNOWN`,
 /// `DEADLINE_EXCEEDED` and `UNAVAILABLE`.
-const UNDECIDED: [i64; 3] = [2, 4, 14];
+const UNKNOWN_OUTCOME_CODES: [i64; 3] = [2, 4, 14];
 
 /// An etcd client with a single connection. Dropping the client closes the socket immediately.
 pub struct EtcdClient {
@@ -89,7 +89,7 @@ impl EtcdClient {
         Ok(match (answer["code"].as_i64(), path) {
             (Some(NOT_FOUND), _) => plain_reply(false, "no lease"),
             (Some(FAILED_PRECONDITION), "lease/grant") => plain_reply(false, "exists"),
-            (Some(code), _) if UNDECIDED.contains(&code) => Reply::Unknown,
+            (Some(code), _) if UNKNOWN_OUTCOME_CODES.contains(&code) => Reply::Unknown,
             (Some(code), _) => Reply::Refused { code: code.to_string(), message: answer["message"].to_string() },
             // A streaming request, such as `keepalive`, reports a failure in the field `error` instead of `code`.
             (None, _) if answer.get("error").is_some() => Reply::Unknown,
@@ -101,10 +101,11 @@ impl EtcdClient {
                 }
             }
             (None, _) => {
-                let ranges = answer["responses"].as_array().into_iter().flatten().map(|one| &one["response_range"]);
-                let read = ranges.chain([&answer]).flat_map(entries);
+                let ranges =
+                    answer["responses"].as_array().into_iter().flatten().map(|response| &response["response_range"]);
+                let read_entries = ranges.chain([&answer]).flat_map(entries);
                 let mut row = vec![Param::Int(number(&answer["header"]["revision"]))];
-                row.extend(read.flat_map(|entry| [Param::Text(entry.value), Param::Int(entry.revision)]));
+                row.extend(read_entries.flat_map(|entry| [Param::Text(entry.value), Param::Int(entry.revision)]));
                 Reply::Rows { affected: (path != "kv/txn" || answer["succeeded"] == true).into(), row }
             }
         })
@@ -127,7 +128,7 @@ impl EtcdClient {
             Value::Object(fields) => fields.iter_mut().for_each(|(field, value)| self.encode(field, value, params)),
             Value::Array(items) => items.iter_mut().for_each(|item| self.encode(field, item, params)),
             Value::String(text) => {
-                let filled = fill_in(text, params);
+                let filled = fill_in_params(text, params);
                 *text = match field {
                     "key" | "range_end" => BASE64_STANDARD.encode(format!("{}{filled}", self.prefix)),
                     "value" => BASE64_STANDARD.encode(filled),

@@ -12,12 +12,12 @@ pub mod zookeeper;
 use domain::event::{Param, Reply};
 
 /// Replaces `$1` to `$9` by the parameters.
-fn fill_in(text: &str, params: &[Param]) -> String {
+fn fill_in_params(text: &str, params: &[Param]) -> String {
     let mut parts = text.split('$');
     let mut filled = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let (digit, rest) = part.split_at_checked(1).unwrap_or_default();
-        match digit.parse::<usize>().ok().and_then(|place| params.get(place.checked_sub(1)?)) {
+        match digit.parse::<usize>().ok().and_then(|number| params.get(number.checked_sub(1)?)) {
             Some(Param::Text(text)) => filled.push_str(text),
             Some(Param::Int(number)) => filled.push_str(&number.to_string()),
             _ => {}
@@ -27,7 +27,7 @@ fn fill_in(text: &str, params: &[Param]) -> String {
     filled
 }
 
-/// Builds a reply that only reports success or failure. `words` describes the result in the event log.
-fn plain_reply(has_worked: bool, words: &str) -> Reply {
-    Reply::Rows { affected: has_worked.into(), row: vec![Param::Text(words.to_owned())] }
+/// Builds a reply that only reports success or failure. `description` describes the result in the event log.
+fn plain_reply(succeeded: bool, description: &str) -> Reply {
+    Reply::Rows { affected: succeeded.into(), row: vec![Param::Text(description.to_owned())] }
 }

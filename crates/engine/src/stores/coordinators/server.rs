@@ -12,12 +12,12 @@ use tokio::net::TcpSocket;
 use super::admin::Admin;
 use super::programs::InstalledCoordinator;
 use crate::link::Upstream;
-use crate::stores::{StoreStartError, at, environment, log_file, log_tail};
+use crate::stores::{StoreStartError, environment, log_file, log_tail, with_path};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
 /// The start timeout is long, because ZooKeeper's JVM starts slowly on a busy machine.
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// etcd requires socket names of the form `host:port`, and creates the sockets in its working directory.
@@ -47,7 +47,7 @@ pub struct CoordinatorServer {
     sockets: PathBuf,
     upstream: Upstream,
     /// Reserves ZooKeeper's port, so that no other program takes it while ZooKeeper is down.
-    _port: Option<TcpSocket>,
+    _port_reservation: Option<TcpSocket>,
 }
 
 impl CoordinatorServer {
@@ -57,10 +57,10 @@ impl CoordinatorServer {
         folder: &Path,
         sockets: &Path,
     ) -> Result<CoordinatorServer, StoreStartError> {
-        let (store, upstream, _port) = match installed {
+        let (store, upstream, _port_reservation) = match installed {
             InstalledCoordinator::Etcd(_) => (Endpoint::Etcd, Upstream::Unix(sockets.join(CLIENT_SOCKET)), None),
             InstalledCoordinator::ZooKeeper { .. } => {
-                let (address, socket) = at(folder, reserve_port())?;
+                let (address, socket) = with_path(folder, reserve_port())?;
                 // Keep the port reserved only on Linux. On other systems, the reservation would prevent ZooKeeper from
                 // binding the port.
                 (Endpoint::ZooKeeper, address.into(), cfg!(target_os = "linux").then_some(socket))
@@ -72,7 +72,7 @@ impl CoordinatorServer {
             data: folder.join(store.to_string()),
             sockets: sockets.to_owned(),
             upstream,
-            _port,
+            _port_reservation,
         })
     }
 
@@ -82,7 +82,7 @@ impl CoordinatorServer {
 
     /// Deletes the server's data folder. Call this only while the server is down.
     pub fn delete_data(&self) -> Result<(), StoreStartError> {
-        at(&self.data, fs::remove_dir_all(&self.data))
+        with_path(&self.data, fs::remove_dir_all(&self.data))
     }
 
     /// Starts the server and waits until it answers requests.
@@ -108,14 +108,14 @@ impl CoordinatorServer {
             errors: log_file(&log)?,
         };
         let process = warden.spawn(spawn).await?.process;
-        let until = Instant::now() + START_LIMIT;
+        let deadline = Instant::now() + START_TIMEOUT;
         while Admin::connect(self.store, &self.upstream, "").await.is_err() {
             if let Some(exit) = process.exit() {
                 return Err(StoreStartError::Died { what, exit: exit.to_string(), log: log_tail(&log) });
             }
-            if Instant::now() > until {
+            if Instant::now() > deadline {
                 process.kill().await?;
-                return Err(StoreStartError::Silent { what, limit: START_LIMIT, log: log_tail(&log) });
+                return Err(StoreStartError::Silent { what, limit: START_TIMEOUT, log: log_tail(&log) });
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
@@ -126,7 +126,7 @@ impl CoordinatorServer {
     fn prepare_etcd(&self) -> Result<Vec<String>, StoreStartError> {
         for socket in [CLIENT_SOCKET, PEER_SOCKET].map(|name| self.sockets.join(name)) {
             if socket.exists() {
-                at(&socket, fs::remove_file(&socket))?;
+                with_path(&socket, fs::remove_file(&socket))?;
             }
         }
         Ok(vec![

@@ -24,20 +24,20 @@ use tokio_stream::StreamExt;
 use tokio_util::bytes::{Buf, BufMut, BytesMut};
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
-use super::{fill_in, plain_reply};
+use super::{fill_in_params, plain_reply};
 use crate::protocol::skipped_time::SkippedTime;
 
-const DELETE: i32 = 2;
-const EXISTS: i32 = 3;
-const CHILDREN: i32 = 8;
-const CREATE: i32 = 15;
-const CLOSE: i32 = -11;
+const OP_DELETE: i32 = 2;
+const OP_EXISTS: i32 = 3;
+const OP_GET_CHILDREN: i32 = 8;
+const OP_CREATE: i32 = 15;
+const OP_CLOSE_SESSION: i32 = -11;
 
 const EPHEMERAL_SEQUENTIAL: i32 = 3;
 const ALL_RIGHTS: i32 = 31;
 const ANY_VERSION: i32 = -1;
 /// The special request id that marks a message as a watch notification.
-const NOTIFICATION: i32 = -1;
+const NOTIFICATION_ID: i32 = -1;
 
 const NO_NODE: i32 = -101;
 const NODE_EXISTS: i32 = -110;
@@ -55,7 +55,7 @@ pub struct ZooKeeperClient {
     /// The connection. A running command takes ownership of it, so that cancelling the command closes the connection.
     stream: Option<Stream>,
     /// When the latest command was sent, and how much time the run had skipped by then.
-    sent: Instant,
+    last_sent_at: Instant,
     skipped: SkippedTime,
 }
 
@@ -75,7 +75,7 @@ impl ZooKeeperClient {
             root,
             session: None,
             stream: None,
-            sent: Instant::now(),
+            last_sent_at: Instant::now(),
             skipped: SkippedTime::default(),
         }
     }
@@ -83,21 +83,21 @@ impl ZooKeeperClient {
     /// Ends a session that skipped time has outlasted. The lab cannot do that, because it lacks the session's password.
     pub async fn catch_up(&mut self, skipped: SkippedTime) -> io::Result<()> {
         let repeated_ms = skipped.repeated_ms.saturating_sub(self.skipped.repeated_ms);
-        let mut silent_ms = skipped.total_ms.saturating_sub(self.skipped.total_ms + repeated_ms);
+        let mut idle_ms = skipped.total_ms.saturating_sub(self.skipped.total_ms + repeated_ms);
         if repeated_ms > 0 {
             // Repeated time adds up with real time, as it did in the original run.
-            silent_ms = silent_ms.max(repeated_ms + self.sent.elapsed().as_millis() as u64);
+            idle_ms = idle_ms.max(repeated_ms + self.last_sent_at.elapsed().as_millis() as u64);
         }
-        if self.session.is_some_and(|session| silent_ms >= session.timeout_ms as u64) {
+        if self.session.is_some_and(|session| idle_ms >= session.timeout_ms as u64) {
             self.execute("close", &[]).await?;
         }
-        self.sent = Instant::now();
+        self.last_sent_at = Instant::now();
         self.skipped = skipped;
         Ok(())
     }
 
     pub async fn execute(&mut self, text: &str, params: &[Param]) -> io::Result<Reply> {
-        let words: Vec<String> = text.split(' ').map(|word| fill_in(word, params)).collect();
+        let words: Vec<String> = text.split(' ').map(|word| fill_in_params(word, params)).collect();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         if let ["connect", ms] = words[..] {
             (self.session, self.stream) = (None, None);
@@ -109,7 +109,7 @@ impl ZooKeeperClient {
             let session = self.session.ok_or_else(|| io::Error::other("ZooKeeper refused a new session"))?;
             return Ok(Reply::Rows { affected: 1, row: vec![Param::Int(session.timeout_ms.into())] });
         }
-        let stream = match (self.stream.take().and_then(if_open), self.session) {
+        let stream = match (self.stream.take().and_then(drain_notifications), self.session) {
             (None, Some(session)) => self.connect(session).await?,
             (stream, _) => stream,
         };
@@ -133,11 +133,11 @@ impl ZooKeeperClient {
         let mut request = vec![0; 12];
         request.put_i32(session.timeout_ms);
         request.put_i64(session.id);
-        request.extend(with_length(&session.password));
+        request.extend(length_prefixed(&session.password));
         // The read-only flag (false), then the session name. ZooKeeper ignores the name, but the link reads it.
         request.put_u8(0);
         request.extend(self.name.as_bytes());
-        stream.get_mut().write_all(&with_length(&request)).await?;
+        stream.get_mut().write_all(&length_prefixed(&request)).await?;
         let mut reply = next_frame(&mut stream).await?;
         let (_version, timeout_ms, id) = (reply.try_get_i32()?, reply.try_get_i32()?, reply.try_get_i64()?);
         let password = take_bytes(&mut reply)?[..].try_into().unwrap_or_default();
@@ -147,7 +147,7 @@ impl ZooKeeperClient {
 }
 
 /// Discards pending watch notifications and returns the stream. `None` if the peer has closed the connection.
-fn if_open(mut stream: Stream) -> Option<Stream> {
+fn drain_notifications(mut stream: Stream) -> Option<Stream> {
     while let Some(frame) = stream.next().now_or_never() {
         frame?.ok()?;
     }
@@ -155,25 +155,26 @@ fn if_open(mut stream: Stream) -> Option<Stream> {
 }
 
 async fn exchange(stream: &mut Stream, root: &str, words: &[&str]) -> io::Result<Reply> {
-    let requests = requests(root, words).ok_or_else(|| io::Error::other(format!("unknown command {words:?}")))?;
+    let requests =
+        encode_requests(root, words).ok_or_else(|| io::Error::other(format!("unknown command {words:?}")))?;
     stream.get_mut().write_all(&requests.concat()).await?;
     let (mut reply, mut unanswered) = (BytesMut::new(), requests.len());
     while unanswered > 0 {
         reply = next_frame(stream).await?;
-        unanswered -= usize::from(reply.try_get_i32()? != NOTIFICATION);
+        unanswered -= usize::from(reply.try_get_i32()? != NOTIFICATION_ID);
     }
     let (zxid, error) = (reply.try_get_i64()?, reply.try_get_i32()?);
-    let found = |row| Reply::Rows { affected: 1, row };
+    let one_row = |row| Reply::Rows { affected: 1, row };
     Ok(match (error, words) {
-        (0 | NODE_EXISTS, ["create", "-p", _]) => found(vec![Param::Int(zxid)]),
+        (0 | NODE_EXISTS, ["create", "-p", _]) => one_row(vec![Param::Int(zxid)]),
         (0, ["create", ..]) => {
             let name = take_text(&mut reply)?.rsplit('/').next().unwrap_or_default().to_owned();
-            found(vec![Param::Text(name), Param::Int(reply.try_get_i64()?)])
+            one_row(vec![Param::Text(name), Param::Int(reply.try_get_i64()?)])
         }
         (0, ["ls", _]) => {
             let mut names = (0..reply.try_get_i32()?).map(|_| take_text(&mut reply)).collect::<io::Result<Vec<_>>>()?;
             names.sort_by_key(|name| parse_node(name).map(|(number, _)| number));
-            found(names.into_iter().map(Param::Text).collect())
+            one_row(names.into_iter().map(Param::Text).collect())
         }
         (0, [_, "-w", _, ms]) => {
             match timeout(Duration::from_millis(ms.parse().map_err(io::Error::other)?), next_frame(stream)).await {
@@ -188,16 +189,17 @@ async fn exchange(stream: &mut Stream, root: &str, words: &[&str]) -> io::Result
     })
 }
 
-fn requests(root: &str, words: &[&str]) -> Option<Vec<Vec<u8>>> {
+fn encode_requests(root: &str, words: &[&str]) -> Option<Vec<Vec<u8>>> {
     // Replies come in order, so all requests can have the id 1.
-    let request = |kind: i32, body: &[u8]| with_length(&[&1_i32.to_be_bytes(), &kind.to_be_bytes(), body].concat());
-    let on_node = |kind, path: &str, rest: &[u8]| request(kind, &[&with_length(path.as_bytes()), rest].concat());
+    let request = |kind: i32, body: &[u8]| length_prefixed(&[&1_i32.to_be_bytes(), &kind.to_be_bytes(), body].concat());
+    let node_request =
+        |kind, path: &str, rest: &[u8]| request(kind, &[&length_prefixed(path.as_bytes()), rest].concat());
     let create = |path: &str, flags: i32| {
         // The new node has no data, and one ACL entry that gives everyone all rights.
         let mut rest = [0, 1, ALL_RIGHTS].map(i32::to_be_bytes).concat();
-        rest.extend([with_length(b"world"), with_length(b"anyone")].concat());
+        rest.extend([length_prefixed(b"world"), length_prefixed(b"anyone")].concat());
         rest.put_i32(flags);
-        on_node(CREATE, path, &rest)
+        node_request(OP_CREATE, path, &rest)
     };
     let path = words
         .iter()
@@ -212,10 +214,10 @@ fn requests(root: &str, words: &[&str]) -> Option<Vec<Vec<u8>>> {
             ends.map(|end| create(&path[..end], 0)).collect()
         }
         ["create", "-e", "-s", _] => vec![create(&path, EPHEMERAL_SEQUENTIAL)],
-        ["ls", ..] => vec![on_node(CHILDREN, &path, &watches)],
-        ["stat", ..] => vec![on_node(EXISTS, &path, &watches)],
-        ["delete", _] => vec![on_node(DELETE, &path, &ANY_VERSION.to_be_bytes())],
-        ["close"] => vec![request(CLOSE, &[])],
+        ["ls", ..] => vec![node_request(OP_GET_CHILDREN, &path, &watches)],
+        ["stat", ..] => vec![node_request(OP_EXISTS, &path, &watches)],
+        ["delete", _] => vec![node_request(OP_DELETE, &path, &ANY_VERSION.to_be_bytes())],
+        ["close"] => vec![request(OP_CLOSE_SESSION, &[])],
         _ => return None,
     })
 }
@@ -224,15 +226,15 @@ async fn next_frame(stream: &mut Stream) -> io::Result<BytesMut> {
     stream.next().await.unwrap_or_else(|| Err(io::Error::other("closed by the store")))
 }
 
-fn with_length(bytes: &[u8]) -> Vec<u8> {
+fn length_prefixed(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as u32).to_be_bytes(), bytes].concat()
 }
 
-fn take_bytes(from: &mut BytesMut) -> io::Result<BytesMut> {
-    let length = usize::try_from(from.try_get_i32()?).unwrap_or(0);
-    if length > from.len() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(from.split_to(length)) }
+fn take_bytes(buffer: &mut BytesMut) -> io::Result<BytesMut> {
+    let length = usize::try_from(buffer.try_get_i32()?).unwrap_or(0);
+    if length > buffer.len() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(buffer.split_to(length)) }
 }
 
-fn take_text(from: &mut BytesMut) -> io::Result<String> {
-    Ok(String::from_utf8_lossy(&take_bytes(from)?).into_owned())
+fn take_text(buffer: &mut BytesMut) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&take_bytes(buffer)?).into_owned())
 }

@@ -4,21 +4,21 @@ use crate::link::decoder::{ParsedRequest, one_line};
 use crate::link::error_reply::SqlKind;
 
 /// What may stand before a parenthesis without writing: keywords, types, and functions that only read.
-const HARMLESS: &str = "all and any array as between by case cast distinct else except exists filter from having in \
-    intersect join lateral like limit materialized not offset on or over row select some then union using values when \
-    where zone char decimal interval numeric time timestamp timestamptz varchar varying abs age array_agg array_length \
-    array_to_string array_upper avg bool_and bool_or ceil clock_timestamp coalesce concat count current_database \
-    current_schema current_schemas current_setting current_timestamp date date_part date_trunc extract floor format \
-    format_type generate_series greatest hashtext hashtextextended json_agg json_build_object jsonb_agg \
-    jsonb_build_object least left length lower make_interval max md5 min now nullif pg_backend_pid pg_get_expr \
-    pg_get_keywords pg_is_in_recovery pg_sleep pg_table_is_visible pg_type_is_visible random replace right round \
-    row_number set_config split_part statement_timestamp string_agg substring sum timezone to_char to_regclass \
+const READ_ONLY_WORDS: &str = "all and any array as between by case cast distinct else except exists filter from \
+    having in intersect join lateral like limit materialized not offset on or over row select some then union using \
+    values when where zone char decimal interval numeric time timestamp timestamptz varchar varying abs age array_agg \
+    array_length array_to_string array_upper avg bool_and bool_or ceil clock_timestamp coalesce concat count \
+    current_database current_schema current_schemas current_setting current_timestamp date date_part date_trunc \
+    extract floor format format_type generate_series greatest hashtext hashtextextended json_agg json_build_object \
+    jsonb_agg jsonb_build_object least left length lower make_interval max md5 min now nullif pg_backend_pid \
+    pg_get_expr pg_get_keywords pg_is_in_recovery pg_sleep pg_table_is_visible pg_type_is_visible random replace right \
+    round row_number set_config split_part statement_timestamp string_agg substring sum timezone to_char to_regclass \
     to_regtype to_timestamp transaction_timestamp trim trunc unnest upper version";
-const WRITING: [&str; 5] = ["for", "insert", "update", "delete", "merge"];
+const WRITE_KEYWORDS: [&str; 5] = ["for", "insert", "update", "delete", "merge"];
 
 /// Classifies SQL by its whole text, and only then shortens it for the log.
 pub(super) fn statement(sql: &str) -> ParsedRequest {
-    let code = without_comments(sql).to_ascii_lowercase();
+    let code = without_comments_and_strings(sql).to_ascii_lowercase();
     // Pools test their connections with an empty statement.
     let text = if sql.trim().is_empty() { "(ping)".to_owned() } else { one_line(sql) };
     ParsedRequest { text, may_write: code.split(';').any(may_write) }
@@ -28,7 +28,7 @@ pub(super) fn statement(sql: &str) -> ParsedRequest {
 pub(super) fn fallible(sql: &str) -> Option<SqlKind> {
     let mut prelude = String::new();
     for statement in sql.split_inclusive(';') {
-        let code = without_comments(statement).to_ascii_lowercase();
+        let code = without_comments_and_strings(statement).to_ascii_lowercase();
         match code.split(|c: char| !c.is_alphanumeric()).find(|word| !word.is_empty())? {
             "select" | "with" if !names_a_table(&code) => return Some(SqlKind::Tableless { prelude }),
             "select" | "with" | "insert" | "update" | "delete" | "merge" | "call" | "do" | "execute" => {
@@ -43,11 +43,11 @@ pub(super) fn fallible(sql: &str) -> Option<SqlKind> {
 }
 
 /// Replaces each comment and each string with a space.
-fn without_comments(mut sql: &str) -> String {
-    const PAIRS: [(&str, &str); 3] = [("--", "\n"), ("/*", "*/"), ("'", "'")];
+fn without_comments_and_strings(mut sql: &str) -> String {
+    const DELIMITERS: [(&str, &str); 3] = [("--", "\n"), ("/*", "*/"), ("'", "'")];
     let mut code = String::new();
     while let Some(first) = sql.chars().next() {
-        match PAIRS.iter().find_map(|(open, close)| Some((sql.strip_prefix(open)?, close))) {
+        match DELIMITERS.iter().find_map(|(open, close)| Some((sql.strip_prefix(open)?, close))) {
             Some((inside, close)) => {
                 code.push(' ');
                 sql = inside.split_once(close).map_or("", |(_, after)| after);
@@ -63,22 +63,22 @@ fn without_comments(mut sql: &str) -> String {
 
 /// Guesses whether a statement in lower case can take, extend or release a lock.
 fn may_write(sql: &str) -> bool {
-    let mut words = sql.split(is_gap).filter(|word| !word.is_empty());
+    let mut words = sql.split(is_word_separator).filter(|word| !word.is_empty());
     match words.next() {
         None | Some("begin" | "start" | "set" | "show" | "create" | "listen" | "deallocate") => false,
-        Some("select" | "with") => words.any(|word| WRITING.contains(&word)) || calls_unknown_function(sql),
+        Some("select" | "with") => words.any(|word| WRITE_KEYWORDS.contains(&word)) || calls_unknown_function(sql),
         Some(_) => true,
     }
 }
 
-fn is_gap(c: char) -> bool {
+fn is_word_separator(c: char) -> bool {
     !c.is_alphanumeric() && c != '_'
 }
 
 fn calls_unknown_function(sql: &str) -> bool {
     sql.match_indices('(').any(|(at, _)| {
-        let name = sql[..at].trim_end().trim_end_matches('"').rsplit(is_gap).next().unwrap_or_default();
-        !name.is_empty() && HARMLESS.split(' ').all(|known| known != name)
+        let name = sql[..at].trim_end().trim_end_matches('"').rsplit(is_word_separator).next().unwrap_or_default();
+        !name.is_empty() && READ_ONLY_WORDS.split(' ').all(|known| known != name)
     })
 }
 
@@ -87,7 +87,7 @@ fn names_a_table(sql: &str) -> bool {
     let words: Vec<&str> = sql.split_whitespace().collect();
     let is_table =
         |name: &str| !name.contains('(') && !["pg_", "current_", "$"].iter().any(|start| name.starts_with(start));
-    sql.split(is_gap).any(|word| WRITING.contains(&word))
+    sql.split(is_word_separator).any(|word| WRITE_KEYWORDS.contains(&word))
         || words.windows(2).any(|pair| matches!(pair[0], "from" | "join") && is_table(pair[1]))
 }
 

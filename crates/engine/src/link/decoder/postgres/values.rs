@@ -7,7 +7,7 @@ use crate::wire::{Cursor, ParseError};
 
 const BINARY: i64 = 1;
 /// Postgres counts time from the start of the year 2000.
-const EPOCH_S: i64 = 946_684_800;
+const POSTGRES_EPOCH_S: i64 = 946_684_800;
 const MAX_HEX_BYTES: usize = 16;
 
 // The ids of the built-in types.
@@ -34,31 +34,31 @@ const JSONB: i64 = 3802;
 
 /// Reads the values of a `Bind` or a `DataRow`, as far as `body` has them. A single format holds for all values.
 pub(super) fn read(body: &mut Cursor, formats: &[i64], types: &[i64]) -> String {
-    let mut shown = Vec::new();
-    for index in 0..usize::from(super::count(body)) {
+    let mut texts = Vec::new();
+    for index in 0..usize::from(super::read_count(body)) {
         let Ok(length) = body.int(4) else { break };
         let Ok(length) = usize::try_from(length) else {
-            shown.push("null".to_owned());
+            texts.push("null".to_owned());
             continue;
         };
         let Ok(bytes) = body.bytes(length) else {
-            shown.push(format!("({length} bytes)"));
+            texts.push(format!("({length} bytes)"));
             body.0 = &[];
             break;
         };
         let value = match formats.get(index).or(formats.first()) {
-            Some(&BINARY) => types.get(index).and_then(|id| binary(*id, bytes)),
+            Some(&BINARY) => types.get(index).and_then(|id| format_binary(*id, bytes)),
             _ => printable(bytes),
         };
-        shown.push(value.unwrap_or_else(|| match length {
+        texts.push(value.unwrap_or_else(|| match length {
             ..=MAX_HEX_BYTES => format!("\\x{}", hex::encode(bytes)),
             _ => format!("({length} bytes)"),
         }));
     }
-    shown.join(", ")
+    texts.join(", ")
 }
 
-fn binary(type_id: i64, bytes: &[u8]) -> Option<String> {
+fn format_binary(type_id: i64, bytes: &[u8]) -> Option<String> {
     let int = || Cursor(bytes).int(bytes.len()).ok();
     Some(match (type_id, bytes.len()) {
         (BOOL, 1) => if bytes == [0] { "f" } else { "t" }.to_owned(),
@@ -69,8 +69,8 @@ fn binary(type_id: i64, bytes: &[u8]) -> Option<String> {
         (DATE, 4) => after_epoch(TimeDelta::try_days(int()?)?)?.date().to_string(),
         (TIMESTAMP, 8) => after_epoch(TimeDelta::microseconds(int()?))?.to_string(),
         (TIMESTAMPTZ, 8) => format!("{}+00", after_epoch(TimeDelta::microseconds(int()?))?),
-        (INTERVAL, 16) => interval(&mut Cursor(bytes)).ok()?,
-        (NUMERIC, 8..=14) => numeric(&mut Cursor(bytes))?,
+        (INTERVAL, 16) => format_interval(&mut Cursor(bytes)).ok()?,
+        (NUMERIC, 8..=14) => format_numeric(&mut Cursor(bytes))?,
         (UUID, 16) => [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(&bytes[part])).join("-"),
         (NAME | TEXT | JSON | BPCHAR | VARCHAR | VOID, _) => printable(bytes)?,
         // The first byte is the version of the format.
@@ -80,10 +80,10 @@ fn binary(type_id: i64, bytes: &[u8]) -> Option<String> {
 }
 
 fn after_epoch(time: TimeDelta) -> Option<NaiveDateTime> {
-    DateTime::from_timestamp(EPOCH_S, 0)?.naive_utc().checked_add_signed(time)
+    DateTime::from_timestamp(POSTGRES_EPOCH_S, 0)?.naive_utc().checked_add_signed(time)
 }
 
-fn interval(value: &mut Cursor) -> Result<String, ParseError> {
+fn format_interval(value: &mut Cursor) -> Result<String, ParseError> {
     let seconds = value.int(8)? as f64 / 1e6;
     let days = value.int(4)?;
     Ok(match value.int(4)? {
@@ -94,7 +94,7 @@ fn interval(value: &mut Cursor) -> Result<String, ParseError> {
 }
 
 /// Reads a short, finite number. Its digits are to the base 10,000, and its weight is the power of the first.
-fn numeric(value: &mut Cursor) -> Option<String> {
+fn format_numeric(value: &mut Cursor) -> Option<String> {
     let mut next = || value.int(2).ok();
     let count = next()?;
     let weight = next()?;
@@ -120,10 +120,10 @@ mod tests {
 
     #[test]
     fn a_numeric_is_shown_as_its_number() {
-        for (bytes, shown) in
+        for (bytes, texts) in
             [("0001000000000003012c", "300"), ("0001ffff400000011388", "-0.5"), ("0000000000000000", "0")]
         {
-            assert_eq!(binary(NUMERIC, &hex::decode(bytes).unwrap()).as_deref(), Some(shown));
+            assert_eq!(format_binary(NUMERIC, &hex::decode(bytes).unwrap()).as_deref(), Some(texts));
         }
     }
 }
