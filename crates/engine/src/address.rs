@@ -8,15 +8,15 @@ use crate::error::LabError;
 pub fn postgres(variable: &'static str, url: &str) -> Result<PgConnectOptions, LabError> {
     let expected = "write it as postgres://user:password@host:5432/database";
     if !["postgres://", "postgresql://"].iter().any(|scheme| url.starts_with(scheme)) {
-        return Err(wrong(variable, url, "this is not a Postgres URL", expected));
+        return Err(config_error(variable, url, "this is not a Postgres URL", expected));
     }
     for (name, mode) in parameters(url) {
         if ["sslmode", "ssl-mode"].contains(&&*name) && mode.parse::<PgSslMode>().is_err() {
             let modes = "choose disable, allow, prefer, require, verify-ca or verify-full";
-            return Err(wrong(variable, url, format_args!("there is no {name} {mode:?}"), modes));
+            return Err(config_error(variable, url, format_args!("there is no {name} {mode:?}"), modes));
         }
     }
-    url.parse().map_err(|error: sqlx::Error| wrong(variable, url, error, expected))
+    url.parse().map_err(|error: sqlx::Error| config_error(variable, url, error, expected))
 }
 
 fn parameters(url: &str) -> form_urlencoded::Parse<'_> {
@@ -39,12 +39,12 @@ pub fn needs_tls(options: &PgConnectOptions) -> bool {
 
 pub(crate) fn redis(variable: &'static str, url: &str) -> Result<redis::ConnectionInfo, LabError> {
     let info = redis::IntoConnectionInfo::into_connection_info(url);
-    info.map_err(|error| wrong(variable, url, error, "write it as redis://user:password@host:6379"))
+    info.map_err(|error| config_error(variable, url, error, "write it as redis://user:password@host:6379"))
 }
 
 /// The error for a store that cannot be reached, or refuses the login.
-pub fn no_answer(variable: &'static str, url: &str, error: impl std::fmt::Display) -> LabError {
-    wrong(
+pub fn connection_error(variable: &'static str, url: &str, error: impl std::fmt::Display) -> LabError {
+    config_error(
         variable,
         url,
         error,
@@ -52,12 +52,12 @@ pub fn no_answer(variable: &'static str, url: &str, error: impl std::fmt::Displa
     )
 }
 
-pub fn wrong(variable: &'static str, url: &str, error: impl std::fmt::Display, to_do: &str) -> LabError {
-    LabError::Config(unsuitable(variable, &[url], format_args!("{error}; {to_do}")))
+pub fn config_error(variable: &'static str, url: &str, error: impl std::fmt::Display, remedy: &str) -> LabError {
+    LabError::Config(unsuitable_store_message(variable, &[url], format_args!("{error}; {remedy}")))
 }
 
 /// The error message for a store that is reachable, but unsuitable for the lab.
-pub(crate) fn unsuitable(variable: &'static str, urls: &[&str], why: impl std::fmt::Display) -> String {
+pub(crate) fn unsuitable_store_message(variable: &'static str, urls: &[&str], why: impl std::fmt::Display) -> String {
     let urls: Vec<String> = urls.iter().map(|url| without_password(url)).collect();
     format!("{variable} ({}): {why}", urls.join(", "))
 }
@@ -70,7 +70,9 @@ pub fn without_password(url: &str) -> String {
         None => (String::new(), url),
     };
     match rest.rsplit_once('@') {
-        Some((login, place)) => format!("{scheme}{}@{place}", login.split(':').next().unwrap_or_default()),
+        Some((login, host_and_path)) => {
+            format!("{scheme}{}@{host_and_path}", login.split(':').next().unwrap_or_default())
+        }
         None => format!("{scheme}{rest}"),
     }
 }

@@ -22,14 +22,13 @@ use crate::warden::{User, processes};
 
 /// How long to wait for another lab's folder lock. The slowest operation under such a lock is creating a Postgres
 /// template.
-const LOCK_LIMIT: Duration = Duration::from_secs(60);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two attempts to take a lock.
-const LOCK_RETRY: Duration = Duration::from_millis(20);
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long to wait for a crashed lab's leftover processes to exit after they are killed.
-const KILL_LIMIT: Duration = Duration::from_secs(5);
+const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The lock file of a folder.
-const LOCK: &str = "lock";
+const LOCK_FILE: &str = "lock";
 /// The file that lists the pid, start time and program of each process that a lab started.
 pub(crate) const PROCESSES: &str = "processes";
 
@@ -52,8 +51,8 @@ pub fn default_data_dir() -> PathBuf {
 
 impl DataDir {
     /// Open the folder, and create it if needed. `user` is the user that stores run as, if not the current one.
-    pub fn open(chosen: Option<&Path>, user: Option<&User>) -> Result<DataDir, LabError> {
-        let root = chosen.map_or_else(default_data_dir, Path::to_owned);
+    pub fn open(chosen_root: Option<&Path>, user: Option<&User>) -> Result<DataDir, LabError> {
+        let root = chosen_root.map_or_else(default_data_dir, Path::to_owned);
         let root = std::path::absolute(&root).map_err(|error| LabError::DataDir { path: root, error })?;
         let dir = DataDir { root, has_store_user: user.is_some() };
         for folder in [dir.root.clone(), dir.labs(), dir.templates()] {
@@ -108,7 +107,7 @@ impl DataDir {
         // Hold this lock until the new folder is locked. Otherwise another lab could mistake the folder for a leftover
         // and remove it.
         let _lock = self.lock(&self.labs()).await?;
-        self.clean(shared).await?;
+        self.clean_up_crashed_labs(shared).await?;
         let path = self.labs().join(format!("{:08x}", rand::random::<u32>()));
         self.make(&path)?;
         let lock = try_lock(&path)?.ok_or_else(|| LabError::Busy { path: path.clone() })?;
@@ -117,23 +116,23 @@ impl DataDir {
 
     /// Lock a folder. Waits if another lab holds the lock.
     pub(crate) async fn lock(&self, folder: &Path) -> Result<File, LabError> {
-        let until = Instant::now() + LOCK_LIMIT;
+        let deadline = Instant::now() + LOCK_TIMEOUT;
         loop {
             if let Some(lock) = try_lock(folder)? {
                 return Ok(lock);
             }
-            if Instant::now() > until {
+            if Instant::now() > deadline {
                 return Err(LabError::Busy { path: folder.to_owned() });
             }
-            tokio::time::sleep(LOCK_RETRY).await;
+            tokio::time::sleep(LOCK_RETRY_DELAY).await;
         }
     }
 
-    async fn clean(&self, shared: Option<&shared::SharedConfig>) -> Result<(), LabError> {
+    async fn clean_up_crashed_labs(&self, shared: Option<&shared::SharedConfig>) -> Result<(), LabError> {
         let labs = self.labs();
         let entries = fs::read_dir(&labs).map_err(|error| LabError::DataDir { path: labs.clone(), error })?;
         for folder in entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_dir()) {
-            if !has_generated_name(&folder, "", 8) || !folder.join(LOCK).is_file() {
+            if !has_generated_name(&folder, "", 8) || !folder.join(LOCK_FILE).is_file() {
                 tracing::warn!(folder = %folder.display(), "this is not the folder of a lab, so it is left alone");
                 continue;
             }
@@ -160,7 +159,7 @@ impl DataDir {
 
 /// Tries to lock a folder. Returns `None` if another process holds the lock.
 pub fn try_lock(folder: &Path) -> Result<Option<File>, LabError> {
-    let path = folder.join(LOCK);
+    let path = folder.join(LOCK_FILE);
     let failed = |error: io::Error| LabError::DataDir { path: path.clone(), error };
     let file = File::options().create(true).truncate(false).write(true).open(&path).map_err(failed)?;
     match file.try_lock() {
@@ -201,35 +200,35 @@ pub async fn kill_left_over(folder: &Path, programs: Vec<PathBuf>) -> usize {
 }
 
 fn kill_left_over_now(folder: &Path, programs: Vec<PathBuf>) -> usize {
-    let until = Instant::now() + KILL_LIMIT;
+    let deadline = Instant::now() + KILL_TIMEOUT;
     let text = fs::read_to_string(folder.join(PROCESSES)).unwrap_or_default();
     let mut killed = 0;
     let mut programs: Vec<PathBuf> = programs.iter().filter_map(|path| fetched::executable(path).ok()).collect();
     for line in text.lines() {
         let mut fields = line.splitn(3, ' ');
-        let (Some(Ok(pid)), Some(Ok(started)), Some(program)) =
+        let (Some(Ok(pid)), Some(Ok(start_time)), Some(program)) =
             (fields.next().map(str::parse), fields.next().map(str::parse), fields.next())
         else {
             continue;
         };
         programs.extend(fetched::executable(Path::new(program)));
-        if processes::started(pid) == Some(started) {
-            killed += usize::from(processes::kill_unrelated(pid, started, until));
+        if processes::started(pid) == Some(start_time) {
+            killed += usize::from(processes::kill_unrelated(pid, start_time, deadline));
         }
     }
     let is_ours = |program: &Path| programs.iter().any(|known| known == program);
     loop {
-        let left: Vec<u32> = processes::working_in(folder)
+        let remaining: Vec<u32> = processes::working_in(folder)
             .into_iter()
             .filter(|(_, program)| is_ours(program))
             .map(|(pid, _)| pid)
             .collect();
-        if left.is_empty() || Instant::now() > until {
+        if remaining.is_empty() || Instant::now() > deadline {
             return killed;
         }
-        for pid in left {
-            if let Some(started) = processes::started(pid) {
-                killed += usize::from(processes::kill_unrelated(pid, started, until));
+        for pid in remaining {
+            if let Some(start_time) = processes::started(pid) {
+                killed += usize::from(processes::kill_unrelated(pid, start_time, deadline));
             }
         }
     }

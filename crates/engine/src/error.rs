@@ -81,8 +81,8 @@ impl LabError {
             ) | LabError::Postgres(_)
                 | LabError::Warden(_)
         );
-        if may_be_disk && disk::short(folder).is_some() {
-            LabError::DiskFull(disk::explained(self.to_string(), folder))
+        if may_be_disk && disk::low_space_message(folder).is_some() {
+            LabError::DiskFull(disk::with_low_space_hint(self.to_string(), folder))
         } else {
             self
         }

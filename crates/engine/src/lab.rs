@@ -35,9 +35,9 @@ use crate::warden::platform::Platform;
 use crate::warden::{User, Warden, open_files};
 
 /// How long an orderly shutdown may take before every process is killed.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(8);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long to wait for the rest of the shutdown after every process was killed.
-const AFTER_KILL_LIMIT: Duration = Duration::from_secs(2);
+const AFTER_KILL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Options that all commands with a lab share. Flatten this struct into a command's arguments.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -77,14 +77,14 @@ pub struct Lab {
     data_dir: DataDir,
     folder: LabFolder,
     /// Number of the last subfolder that was handed out.
-    last_folder: AtomicU32,
+    last_folder_number: AtomicU32,
     /// The next run's stores, prepared in advance so that the run starts sooner. Their files are copied, but no process
     /// is started yet.
     spare_arena: Mutex<Option<JoinHandle<Result<Arena, LabError>>>>,
     /// A permit for each arena that may run. See [`Platform::max_arenas`].
     running_arenas: Arc<Semaphore>,
     /// Which of etcd and ZooKeeper have not been found so far.
-    unfound: parking_lot::Mutex<Vec<Endpoint>>,
+    missing_coordinators: parking_lot::Mutex<Vec<Endpoint>>,
     /// What [`Lab::close`] does before it stops the warden.
     before_close: Mutex<Vec<BoxFuture<'static, ()>>>,
     extensions: parking_lot::Mutex<HashMap<TypeId, Arc<dyn Any + Send + Sync>>>,
@@ -155,10 +155,10 @@ impl Lab {
             arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores, sandbox: None }),
             data_dir,
             folder,
-            last_folder: AtomicU32::new(0),
+            last_folder_number: AtomicU32::new(0),
             spare_arena: Mutex::new(None),
             running_arenas: Arc::new(Semaphore::new(max_arenas.unwrap_or(Semaphore::MAX_PERMITS))),
-            unfound: parking_lot::Mutex::new(Endpoint::COORDINATORS.into()),
+            missing_coordinators: parking_lot::Mutex::new(Endpoint::COORDINATORS.into()),
             before_close: Mutex::default(),
             extensions: parking_lot::Mutex::default(),
         };
@@ -215,7 +215,7 @@ impl Lab {
         nodes: Vec<u8>,
     ) -> Result<Arena, LabError> {
         // Postgres would keep trying until its time is up.
-        if let Some(why) = disk::full(arena.folder()) {
+        if let Some(why) = disk::full_disk_message(arena.folder()) {
             arena.close().await;
             return Err(LabError::DiskFull(why));
         }
@@ -272,7 +272,7 @@ impl Lab {
 
     /// Returns an unused path inside the lab's folder. The caller must create the subfolder and remove it afterwards.
     pub fn new_folder(&self) -> PathBuf {
-        let number = self.last_folder.fetch_add(1, Ordering::Relaxed) + 1;
+        let number = self.last_folder_number.fetch_add(1, Ordering::Relaxed) + 1;
         self.folder.path().join(number.to_string())
     }
 
@@ -327,10 +327,12 @@ impl Lab {
         if let StoreConfig::Shared(shared) = &self.arena_config.stores {
             return shared.missing_capabilities();
         }
-        let mut unfound = self.unfound.lock();
-        let (stores, missing) =
-            unfound.iter().filter_map(|store| Some((*store, InstalledCoordinator::find(*store).err()?))).unzip();
-        *unfound = stores;
+        let mut missing_coordinators = self.missing_coordinators.lock();
+        let (stores, missing) = missing_coordinators
+            .iter()
+            .filter_map(|store| Some((*store, InstalledCoordinator::find(*store).err()?)))
+            .unzip();
+        *missing_coordinators = stores;
         MissingCapabilities(missing)
     }
 
@@ -371,15 +373,15 @@ impl Lab {
     /// every process of the lab and gives the shutdown a moment to finish.
     pub async fn finish_or_kill(&self, shutdown: impl Future<Output = ()>) {
         let mut shutdown = std::pin::pin!(shutdown);
-        if timeout(SHUTDOWN_LIMIT, &mut shutdown).await.is_ok() {
+        if timeout(SHUTDOWN_TIMEOUT, &mut shutdown).await.is_ok() {
             return;
         }
-        tracing::warn!("the shutdown took longer than {SHUTDOWN_LIMIT:?}; killing all processes");
+        tracing::warn!("the shutdown took longer than {SHUTDOWN_TIMEOUT:?}; killing all processes");
         if let Err(error) = self.arena_config.warden.kill().await {
             tracing::error!(%error, "the warden (process supervisor) could not be killed");
         }
-        if timeout(AFTER_KILL_LIMIT, shutdown).await.is_err() {
-            tracing::warn!("the shutdown did not finish within {AFTER_KILL_LIMIT:?} after all processes were killed");
+        if timeout(AFTER_KILL_TIMEOUT, shutdown).await.is_err() {
+            tracing::warn!("the shutdown did not finish within {AFTER_KILL_TIMEOUT:?} after all processes were killed");
         }
     }
 }

@@ -6,8 +6,9 @@ use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
 use tokio::time::timeout;
 
-/// How long a grading's start gives way to short work. With a limit, a stream of short work cannot starve it.
-const YIELD_LIMIT: Duration = Duration::from_secs(1);
+/// How long a grading run delays its start for short work (see [`StartLimiter::short_work`]). The limit keeps a stream
+/// of short work from starving it.
+const MAX_YIELD_TO_SHORT_WORK: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StartPriority {
@@ -16,34 +17,36 @@ pub enum StartPriority {
     /// A run that grades homework. It is served like a click, but such starts together leave one core free, and they
     /// give way to [`StartLimiter::short_work`].
     Grading,
+    /// A run that nobody is watching, such as a cell of the comparison matrix.
     Background,
 }
 
+/// Hands out permits to start a run's stores, by priority.
 pub struct StartLimiter {
-    free: Semaphore,
-    free_for_grading: Semaphore,
+    permits: Semaphore,
+    grading_permits: Semaphore,
     /// Has one receiver for each piece of short work.
     short_work: watch::Sender<()>,
-    freed: Notify,
+    permit_released: Notify,
 }
 
 /// The right to start stores, until it is dropped.
 pub struct StartPermit<'a> {
     permit: Option<SemaphorePermit<'a>>,
-    _grading: Option<SemaphorePermit<'a>>,
-    freed: &'a Notify,
+    _grading_permit: Option<SemaphorePermit<'a>>,
+    permit_released: &'a Notify,
 }
 
 impl StartLimiter {
-    /// A server's `at_once` is one more than its number of cores.
-    pub fn new(at_once: Option<usize>) -> StartLimiter {
-        let at_once = at_once.unwrap_or(Semaphore::MAX_PERMITS);
-        let for_grading = at_once.saturating_sub(2).max(1);
+    /// A server's `max_concurrent` is one more than its number of cores.
+    pub fn new(max_concurrent: Option<usize>) -> StartLimiter {
+        let max_concurrent = max_concurrent.unwrap_or(Semaphore::MAX_PERMITS);
+        let max_for_grading = max_concurrent.saturating_sub(2).max(1);
         StartLimiter {
-            free: Semaphore::new(at_once),
-            free_for_grading: Semaphore::new(for_grading),
+            permits: Semaphore::new(max_concurrent),
+            grading_permits: Semaphore::new(max_for_grading),
             short_work: watch::Sender::new(()),
-            freed: Notify::new(),
+            permit_released: Notify::new(),
         }
     }
 
@@ -56,24 +59,25 @@ impl StartLimiter {
 
     /// Clicks are served in their order. Background work starts only while no click waits.
     pub async fn acquire(&self, priority: StartPriority) -> StartPermit<'_> {
-        let mut grading = None;
+        let mut grading_permit = None;
         if priority == StartPriority::Grading {
-            grading = self.free_for_grading.acquire().await.ok();
-            _ = timeout(YIELD_LIMIT, self.short_work.closed()).await;
+            grading_permit = self.grading_permits.acquire().await.ok();
+            _ = timeout(MAX_YIELD_TO_SHORT_WORK, self.short_work.closed()).await;
         }
         // It exists already, so that a click which is cancelled just as it gets its permit wakes the others too.
-        let mut start = StartPermit { permit: None, _grading: grading, freed: &self.freed };
+        let mut start =
+            StartPermit { permit: None, _grading_permit: grading_permit, permit_released: &self.permit_released };
         if priority != StartPriority::Background {
-            start.permit = self.free.acquire().await.ok();
+            start.permit = self.permits.acquire().await.ok();
             return start;
         }
         loop {
-            let freed = self.freed.notified();
-            start.permit = self.free.try_acquire().ok();
+            let permit_released = self.permit_released.notified();
+            start.permit = self.permits.try_acquire().ok();
             if start.permit.is_some() {
                 return start;
             }
-            freed.await;
+            permit_released.await;
         }
     }
 }
@@ -81,7 +85,7 @@ impl StartLimiter {
 impl Drop for StartPermit<'_> {
     fn drop(&mut self) {
         self.permit = None;
-        self.freed.notify_waiters();
+        self.permit_released.notify_waiters();
     }
 }
 
@@ -97,13 +101,13 @@ mod tests {
     async fn a_grading_gives_way_to_short_work_but_not_for_ever() {
         let starts = StartLimiter::new(None);
         let work = starts.short_work();
-        let mut grading = pin!(starts.acquire(StartPriority::Grading));
-        assert!(grading.as_mut().now_or_never().is_none());
+        let mut grading_permit = pin!(starts.acquire(StartPriority::Grading));
+        assert!(grading_permit.as_mut().now_or_never().is_none());
         drop(work);
-        assert!(grading.now_or_never().is_some());
+        assert!(grading_permit.now_or_never().is_some());
 
         let _endless = starts.short_work();
-        assert!(timeout(YIELD_LIMIT * 30, starts.acquire(StartPriority::Grading)).await.is_ok());
+        assert!(timeout(MAX_YIELD_TO_SHORT_WORK * 30, starts.acquire(StartPriority::Grading)).await.is_ok());
     }
 
     #[tokio::test]

@@ -36,7 +36,7 @@ impl ConnectionBudget {
     }
 
     pub fn empty_reservation(&self) -> Reservation {
-        Reservation { budget: self.clone(), held: AtomicUsize::new(0) }
+        Reservation { budget: self.clone(), reserved: AtomicUsize::new(0) }
     }
 }
 
@@ -53,7 +53,7 @@ pub enum ReplacementOrder {
 pub struct Reservation {
     budget: ConnectionBudget,
     /// The number of reserved connections. It changes only while `budget.free` is locked.
-    held: AtomicUsize,
+    reserved: AtomicUsize,
 }
 
 impl Reservation {
@@ -84,31 +84,31 @@ impl Reservation {
         demand: ConnectionDemand,
     ) -> Result<ReplacementOrder, LabError> {
         let peak = demand.peak.min(self.budget.capacity);
-        self.grow_to(ConnectionDemand { peak: peak.saturating_sub(old.held.load(Ordering::Relaxed)), ..demand })
+        self.grow_to(ConnectionDemand { peak: peak.saturating_sub(old.reserved.load(Ordering::Relaxed)), ..demand })
             .await?;
         if self.try_grow_to(peak) {
             return Ok(ReplacementOrder::NewRunFirst);
         }
         self.budget
             .free
-            .send_modify(|_| _ = self.held.fetch_add(old.held.swap(0, Ordering::Relaxed), Ordering::Relaxed));
+            .send_modify(|_| _ = self.reserved.fetch_add(old.reserved.swap(0, Ordering::Relaxed), Ordering::Relaxed));
         Ok(ReplacementOrder::OldRunEndsFirst)
     }
 
     fn try_grow_to(&self, total: usize) -> bool {
         self.budget.free.send_if_modified(|free| {
-            let missing = total.saturating_sub(self.held.load(Ordering::Relaxed));
+            let missing = total.saturating_sub(self.reserved.load(Ordering::Relaxed));
             let fits = missing <= *free;
             if fits {
                 *free -= missing;
-                self.held.fetch_add(missing, Ordering::Relaxed);
+                self.reserved.fetch_add(missing, Ordering::Relaxed);
             }
             fits
         })
     }
 
     pub fn release(&self) {
-        self.budget.free.send_modify(|free| *free += self.held.swap(0, Ordering::Relaxed));
+        self.budget.free.send_modify(|free| *free += self.reserved.swap(0, Ordering::Relaxed));
     }
 }
 

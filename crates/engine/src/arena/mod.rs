@@ -48,7 +48,7 @@ use replica::ReplicaProcess;
 use shared::SharedStores;
 
 /// How long the lab itself may take to connect to Postgres.
-const CONNECT_LIMIT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The settings for creating arenas, the isolated environments of runs.
 #[derive(Clone, Debug)]
@@ -100,8 +100,8 @@ impl Arena {
     pub(crate) async fn prepare(config: Arc<ArenaConfig>, folder: PathBuf) -> Result<Arena, LabError> {
         private_folder(&folder, config.user.as_ref())?;
         let stores = match &config.stores {
-            StoreConfig::Embedded(own) => {
-                ArenaStores::Embedded(Box::new(EmbeddedStores::prepare(own, &config, &folder).await?))
+            StoreConfig::Embedded(embedded_config) => {
+                ArenaStores::Embedded(Box::new(EmbeddedStores::prepare(embedded_config, &config, &folder).await?))
             }
             StoreConfig::Shared(shared) => ArenaStores::Shared(Box::new(SharedStores::open(shared, &folder).await?)),
         };
@@ -126,7 +126,7 @@ impl Arena {
     ) -> Result<(), LabError> {
         *self.permit.lock() = permit;
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.start(setups, nodes).await,
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.start(setups, nodes).await,
             ArenaStores::Shared(_) if setups.is_empty() => Ok(()),
             ArenaStores::Shared(_) => Err(LabError::NotApplicable("settings of shared Redis nodes")),
         }
@@ -140,7 +140,7 @@ impl Arena {
     /// Returns the store's real address, to which its link forwards. `None` for the bank, which is not a store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.upstream(endpoint),
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.upstream(endpoint),
             ArenaStores::Shared(shared) => shared.upstream(endpoint),
         }
     }
@@ -184,7 +184,7 @@ impl Arena {
     /// For a single connection, use [`Arena::connect_postgres`].
     pub fn postgres_options(&self) -> PgConnectOptions {
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.postgres_options(),
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.postgres_options(),
             ArenaStores::Shared(shared) => shared.postgres_options(),
         }
     }
@@ -200,9 +200,9 @@ impl Arena {
     /// Connects directly to the arena's database, bypassing the fault-injecting links.
     pub async fn connect_postgres(&self) -> Result<PgConnection, LabError> {
         let options = self.postgres_options();
-        match timeout(CONNECT_LIMIT, options.connect()).await {
+        match timeout(CONNECT_TIMEOUT, options.connect()).await {
             Ok(connection) => Ok(connection?),
-            Err(_) => Err(LabError::Silent { what: "Postgres".to_owned(), limit: CONNECT_LIMIT }),
+            Err(_) => Err(LabError::Silent { what: "Postgres".to_owned(), limit: CONNECT_TIMEOUT }),
         }
     }
 
@@ -210,8 +210,8 @@ impl Arena {
     pub fn redis_client(&self, node: u8) -> Result<redis::Client, LabError> {
         let unknown = || LabError::NotApplicable("there is no such Redis node");
         match &*self.stores {
-            ArenaStores::Embedded(own) => {
-                Ok(redis::Client::open(redis_node::unix(&own.node_socket(node).ok_or_else(unknown)?))?)
+            ArenaStores::Embedded(embedded_stores) => {
+                Ok(redis::Client::open(redis_node::unix(&embedded_stores.node_socket(node).ok_or_else(unknown)?))?)
             }
             ArenaStores::Shared(shared) => Ok(redis::Client::open(shared.redis_url(node).ok_or_else(unknown)?)?),
         }
@@ -246,7 +246,9 @@ impl Arena {
     /// processes the lab must not touch.
     pub fn store(&self, endpoint: Endpoint) -> Option<&ManagedStore> {
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.store(endpoint).filter(|store| store.incarnation() > 0),
+            ArenaStores::Embedded(embedded_stores) => {
+                embedded_stores.store(endpoint).filter(|store| store.incarnation() > 0)
+            }
             ArenaStores::Shared(_) => None,
         }
     }
@@ -270,7 +272,7 @@ impl Arena {
     /// Starts a Redis node, unless it is running.
     pub async fn start_node(&self, node: u8) -> Result<(), LabError> {
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.start_node(node).await,
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.start_node(node).await,
             ArenaStores::Shared(_) => Ok(()),
         }
     }
@@ -278,7 +280,7 @@ impl Arena {
     /// Starts a standby process for a Redis node, unless one exists.
     pub async fn start_replica(&self, node: u8) -> Result<(), LabError> {
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.start_replica(node).await,
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.start_replica(node).await,
             ArenaStores::Shared(_) => Err(LabError::NotApplicable("replicas of shared Redis nodes")),
         }
     }
@@ -286,7 +288,7 @@ impl Arena {
     /// Starts etcd or ZooKeeper, unless it was started before. With shared stores, only checks that it is reachable.
     pub async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
         match &*self.stores {
-            ArenaStores::Embedded(own) => own.start_coordinator(store).await,
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.start_coordinator(store).await,
             ArenaStores::Shared(_) => {
                 self.connect_coordinator(store).await.map(drop).map_err(|_| shared::coordinators::missing(store).into())
             }
@@ -301,7 +303,7 @@ impl Arena {
 
     pub fn standby(&self) -> Result<&standby::Standby, LabError> {
         match &*self.stores {
-            ArenaStores::Embedded(own) => Ok(&own.standby),
+            ArenaStores::Embedded(embedded_stores) => Ok(&embedded_stores.standby),
             ArenaStores::Shared(_) => Err(LabError::NotApplicable("a standby of a shared Postgres")),
         }
     }
@@ -309,8 +311,8 @@ impl Arena {
     /// Swaps the roles of a Redis primary and its standby. The node's name, such as `redis-1`, then refers to the
     /// former standby.
     pub fn swap(&self, node: u8) {
-        if let ArenaStores::Embedded(own) = &*self.stores {
-            own.swap(node);
+        if let ArenaStores::Embedded(embedded_stores) = &*self.stores {
+            embedded_stores.swap(node);
         }
     }
 
@@ -373,7 +375,7 @@ impl Arena {
 async fn end(replicas: replica::ReplicaProcesses, stores: Arc<ArenaStores>, folder: PathBuf) {
     replicas.kill().await;
     match &*stores {
-        ArenaStores::Embedded(own) => own.close().await,
+        ArenaStores::Embedded(embedded_stores) => embedded_stores.close().await,
         // The clean-up failed. Keep the folder, because it names the database that must still be dropped. The lab tries
         // again at shutdown.
         ArenaStores::Shared(shared) if !shared.close().await => return,

@@ -17,7 +17,13 @@ pub struct ManagedStore {
     running: Mutex<Option<Process>>,
     /// The store's latest pid and its start count. They are not part of `running`, because that mutex stays locked
     /// while the store starts.
-    last_started: parking_lot::Mutex<(u32, u32)>,
+    last_started: parking_lot::Mutex<LastStart>,
+}
+
+#[derive(Debug, Default)]
+struct LastStart {
+    pid: u32,
+    incarnation: u32,
 }
 
 #[derive(Debug)]
@@ -42,7 +48,7 @@ impl ManagedStore {
 
     /// Creates the store without starting its process.
     fn new(program: StoreProgram) -> ManagedStore {
-        ManagedStore { program, running: Mutex::new(None), last_started: parking_lot::Mutex::new((0, 0)) }
+        ManagedStore { program, running: Mutex::new(None), last_started: parking_lot::Mutex::default() }
     }
 
     pub(super) async fn started(self) -> Result<ManagedStore, LabError> {
@@ -52,12 +58,12 @@ impl ManagedStore {
 
     /// The pid of the process that was started last. For Postgres this is the postmaster.
     pub fn pid(&self) -> u32 {
-        self.last_started.lock().0
+        self.last_started.lock().pid
     }
 
     /// How many times the store has been started.
     pub fn incarnation(&self) -> u32 {
-        self.last_started.lock().1
+        self.last_started.lock().incarnation
     }
 
     /// Returns the store's running or paused process, or `None` if it has exited.
@@ -100,7 +106,7 @@ impl ManagedStore {
             }
         };
         let mut last = self.last_started.lock();
-        *last = (process.pid(), last.1 + 1);
+        *last = LastStart { pid: process.pid(), incarnation: last.incarnation + 1 };
         drop(last);
         *running = Some(process);
         Ok(())

@@ -33,7 +33,7 @@ const POSTGRES_URL: &str = "AEGIS_POSTGRES_URL";
 const REDIS_URLS: &str = "AEGIS_REDIS_URLS";
 
 /// Time limit for creating or dropping a database.
-const DATABASE_LIMIT: Duration = Duration::from_secs(30);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Postgres connections that runs cannot reserve. Ten are for the control plane, which may use the same server. The
 /// rest are for preparing the next run, and for replicas that reconnect.
 const SPARE_CONNECTIONS: usize = 16;
@@ -41,7 +41,7 @@ const SPARE_CONNECTIONS: usize = 16;
 /// reads this file to drop both.
 const DATABASE_NAME_FILE: &str = "shared";
 /// Prefix for names of databases and roles.
-const PREFIX: &str = "aegis_arena_";
+const NAME_PREFIX: &str = "aegis_arena_";
 
 #[derive(Clone, Debug)]
 pub struct SharedConfig {
@@ -61,7 +61,7 @@ impl SharedConfig {
         let postgres = address::postgres(POSTGRES_URL, postgres_url)?;
         if address::needs_tls(&postgres) {
             let why = "runs cannot use TLS, because the lab reads their messages to inject faults";
-            return Err(address::wrong(POSTGRES_URL, postgres_url, why, "write sslmode=disable"));
+            return Err(address::config_error(POSTGRES_URL, postgres_url, why, "write sslmode=disable"));
         }
         let postgres = postgres.ssl_mode(PgSslMode::Disable);
         if redis_urls.len() != usize::from(Endpoint::REDIS_NODES) {
@@ -73,7 +73,7 @@ impl SharedConfig {
         }
         let redis = redis_urls.iter().map(|url| address::redis(REDIS_URLS, url));
         let redis: Vec<redis::ConnectionInfo> = redis.collect::<Result<_, _>>()?;
-        let (mut upstreams, mut wrong) = (BTreeMap::new(), BTreeMap::<SettingAdvice, Vec<&str>>::new());
+        let (mut upstreams, mut urls_by_advice) = (BTreeMap::new(), BTreeMap::<SettingAdvice, Vec<&str>>::new());
         let upstream = match postgres.get_socket() {
             Some(folder) => Upstream::Unix(folder.join(format!(".s.PGSQL.{}", postgres.get_port()))),
             None => Upstream::Tcp { host: postgres.get_host().to_owned(), port: postgres.get_port() },
@@ -90,31 +90,34 @@ impl SharedConfig {
                 }
             };
             upstreams.insert(Endpoint::Redis(number), upstream);
-            let answers = async {
+            let run_checks = async {
                 let mut node = redis_node::connect(node.clone()).await?;
                 Ok::<_, LabError>((check::redis(&mut node).await?, check::settings(&mut node).await))
             };
-            let (unsuitable, settings) = answers.await.map_err(|error| address::no_answer(REDIS_URLS, url, error))?;
+            let (unsuitable, settings) =
+                run_checks.await.map_err(|error| address::connection_error(REDIS_URLS, url, error))?;
             if let Some(why) = unsuitable {
-                return Err(LabError::Config(address::unsuitable(REDIS_URLS, &[url], why)));
+                return Err(LabError::Config(address::unsuitable_store_message(REDIS_URLS, &[url], why)));
             }
-            for what in settings {
-                wrong.entry(what).or_default().push(url);
+            for setting_advice in settings {
+                urls_by_advice.entry(setting_advice).or_default().push(url);
             }
         }
-        let text = |(what, urls): (&SettingAdvice, &Vec<&str>)| address::unsuitable(REDIS_URLS, urls, &what.text);
-        let advice = wrong.iter().map(text).collect();
-        let why_unobservable = wrong.iter().find(|(what, _)| what.is_needed).map(text);
-        let answers = async {
+        let describe = |(setting_advice, urls): (&SettingAdvice, &Vec<&str>)| {
+            address::unsuitable_store_message(REDIS_URLS, urls, &setting_advice.text)
+        };
+        let advice = urls_by_advice.iter().map(describe).collect();
+        let why_unobservable = urls_by_advice.iter().find(|(setting_advice, _)| setting_advice.is_needed).map(describe);
+        let run_checks = async {
             let mut admin = connect(&postgres).await?;
             let found = (check::postgres(&mut admin).await?, check::free_connections(&mut admin).await?);
             admin.close().await?;
             Ok::<_, LabError>(found)
         };
         let (unsuitable, free) =
-            answers.await.map_err(|error| address::no_answer(POSTGRES_URL, postgres_url, error))?;
+            run_checks.await.map_err(|error| address::connection_error(POSTGRES_URL, postgres_url, error))?;
         if let Some(why) = unsuitable {
-            return Err(LabError::Config(address::unsuitable(POSTGRES_URL, &[postgres_url], why)));
+            return Err(LabError::Config(address::unsuitable_store_message(POSTGRES_URL, &[postgres_url], why)));
         }
         let budget = ConnectionBudget::new(free.saturating_sub(SPARE_CONNECTIONS));
         Ok(SharedConfig { postgres, redis, upstreams, advice, why_unobservable, budget })
@@ -170,13 +173,14 @@ impl SharedConfig {
     pub(crate) async fn drop_left_over(&self, lab: &Path) -> bool {
         for arena in fs::read_dir(lab).into_iter().flatten().filter_map(Result::ok) {
             let Ok(name) = fs::read_to_string(arena.path().join(DATABASE_NAME_FILE)) else { continue };
-            let ours = name.strip_prefix(PREFIX).is_some_and(|rest| rest.chars().all(|c| c.is_ascii_hexdigit()));
-            if !ours {
+            let is_ours =
+                name.strip_prefix(NAME_PREFIX).is_some_and(|rest| rest.chars().all(|c| c.is_ascii_hexdigit()));
+            if !is_ours {
                 continue;
             }
-            let dropped = match timeout(DATABASE_LIMIT, self.drop_all(&name)).await {
+            let dropped = match timeout(DATABASE_TIMEOUT, self.drop_all(&name)).await {
                 Ok(dropped) => dropped.map_err(|error| error.to_string()),
-                Err(_) => Err(format!("no answer within {DATABASE_LIMIT:?}")),
+                Err(_) => Err(format!("no answer within {DATABASE_TIMEOUT:?}")),
             };
             if let Err(error) = dropped {
                 tracing::warn!(%name, %error, "cannot delete a run's data from the shared stores; the lab will try \
@@ -191,9 +195,9 @@ impl SharedConfig {
 }
 
 async fn connect(postgres: &PgConnectOptions) -> Result<PgConnection, LabError> {
-    match timeout(DATABASE_LIMIT, postgres.connect()).await {
+    match timeout(DATABASE_TIMEOUT, postgres.connect()).await {
         Ok(connection) => Ok(connection?),
-        Err(_) => Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_LIMIT }),
+        Err(_) => Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_TIMEOUT }),
     }
 }
 
@@ -238,36 +242,36 @@ pub(super) struct SharedStores {
 
 impl SharedStores {
     pub(super) async fn open(config: &SharedConfig, folder: &Path) -> Result<SharedStores, LabError> {
-        let name = format!("{PREFIX}{:016x}", rand::random::<u64>());
-        let note: PathBuf = folder.join(DATABASE_NAME_FILE);
+        let name = format!("{NAME_PREFIX}{:016x}", rand::random::<u64>());
+        let name_file: PathBuf = folder.join(DATABASE_NAME_FILE);
         // Record the database name before creating anything, so that the next lab can clean up after a crash midway.
-        crate::stores::at(&note, fs::write(&note, &name))?;
+        crate::stores::at(&name_file, fs::write(&name_file, &name))?;
         let key_prefix = format!("{name}:");
         let password = format!("{:032x}", rand::random::<u128>());
         let reader = reader_of(&name);
         let shared = SharedStores { config: config.clone(), name, reader, key_prefix, password };
-        match timeout(DATABASE_LIMIT, shared.make()).await {
+        match timeout(DATABASE_TIMEOUT, shared.create_database_and_roles()).await {
             Ok(made) => made?,
-            Err(_) => return Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_LIMIT }),
+            Err(_) => return Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_TIMEOUT }),
         }
         Ok(shared)
     }
 
-    async fn make(&self) -> Result<(), LabError> {
+    async fn create_database_and_roles(&self) -> Result<(), LabError> {
         let (name, reader) = (&self.name, &self.reader);
         let mut admin = connect(&self.config.postgres).await?;
         sqlx::query(AssertSqlSafe(format!("create database {name}"))).execute(&mut admin).await?;
         admin.close().await?;
-        let own = migrate(&ARENA, self.postgres_options()).await?;
+        let arena_pool = migrate(&ARENA, self.postgres_options()).await?;
         for sql in [
             format!("create role {name} login password '{}' in role {REPLICA_ROLE}", self.password),
             format!("revoke connect on database {name} from public"),
             format!("create role {reader} login password '{}' in role {READER_ROLE}", self.password),
             format!("grant connect on database {name} to {name}, {reader}"),
         ] {
-            sqlx::query(AssertSqlSafe(sql)).execute(&own).await?;
+            sqlx::query(AssertSqlSafe(sql)).execute(&arena_pool).await?;
         }
-        own.close().await;
+        arena_pool.close().await;
         Ok(())
     }
 
@@ -315,7 +319,7 @@ impl SharedStores {
 
     /// Drops the arena's database, roles and keys. Returns false if something is left in the stores.
     pub(super) async fn close(&self) -> bool {
-        match timeout(DATABASE_LIMIT, self.config.drop_all(&self.name)).await {
+        match timeout(DATABASE_TIMEOUT, self.config.drop_all(&self.name)).await {
             Ok(Ok(())) => return true,
             Ok(Err(error)) => tracing::warn!(%error, "a run's data could not be removed from the shared stores yet"),
             Err(_) => tracing::warn!("timed out removing a run's data from the shared stores"),

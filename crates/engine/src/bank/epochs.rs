@@ -19,9 +19,9 @@ pub(super) struct LockedEpoch<'a> {
 }
 
 impl EpochReader {
-    pub(super) fn new(arena: PgConnectOptions) -> EpochReader {
+    pub(super) fn new(run_database: PgConnectOptions) -> EpochReader {
         // Without this timeout, the query would go on waiting for the row lock after the bank has given up.
-        EpochReader(Connections::new(arena.application_name("bank").options([("lock_timeout", "1s")])))
+        EpochReader(Connections::new(run_database.application_name("bank").options([("lock_timeout", "1s")])))
     }
 
     /// Reads the epoch (fencing token) of `lock`, and takes a Postgres row lock so that the epoch cannot change.

@@ -22,7 +22,7 @@ const MAX_BODY_BYTES: usize = 16 << 10;
 /// The maximum number of payment requests handled at the same time. Each may need two connections to Postgres.
 const MAX_CONCURRENT: usize = 16;
 /// How long the HTTP handler waits for a payment to finish before it returns an error. The payment keeps running.
-const ANSWER_LIMIT: Duration = Duration::from_secs(8);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 /// The maximum number of payment records that one `GET` request returns.
 const MAX_LISTED: u32 = 1000;
 
@@ -49,7 +49,7 @@ async fn settle(State(state): State<AppState>, Json(settlement): Json<Settlement
         let _permit = permits.acquire_owned().await;
         settler.settle(&settlement).await
     });
-    let reply = match timeout(ANSWER_LIMIT, settling).await {
+    let reply = match timeout(ANSWER_TIMEOUT, settling).await {
         Ok(Ok(reply)) => reply?,
         Ok(Err(error)) => {
             tracing::error!(%error, "a settlement task failed");

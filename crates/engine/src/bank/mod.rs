@@ -37,7 +37,7 @@ pub use tables::{MIGRATIONS, database_of, prepare};
 use settler::Settler;
 
 /// How long [`Bank::close`] waits for pending settlements. Only an unresponsive database makes them take this long.
-const CLOSE_LIMIT: Duration = Duration::from_secs(10);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A payment request whose outcome, accepted or rejected, the bank has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,18 +77,18 @@ pub struct Bank {
 }
 
 impl Bank {
-    /// Starts a bank. `arena` is the run's database, from which the bank reads the locks' epochs. The bank's own
+    /// Starts a bank. `run_database` is the run's database, from which the bank reads the locks' epochs. The bank's own
     /// database is created on the same server if it is missing. Each committed payment request is sent to `settled`.
     pub async fn start(
-        arena: PgConnectOptions,
+        run_database: PgConnectOptions,
         guards: &[Guard],
         settled: mpsc::UnboundedSender<SettledPayment>,
     ) -> Result<Bank, BankError> {
-        let own = Box::pin(prepare(&arena)).await?;
+        let bank_database = Box::pin(prepare(&run_database)).await?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(BankError::Listen)?;
         let address = listener.local_addr().map_err(BankError::Listen)?;
         let (closing, tasks) = (CancellationToken::new(), TaskTracker::new());
-        let settler = Arc::new(Settler::new(own, arena, guards, settled));
+        let settler = Arc::new(Settler::new(bank_database, run_database, guards, settled));
         let router = http::router(settler.clone(), tasks.clone());
         tasks.spawn(listen::serve(listener, router, closing.clone(), tasks.clone()));
         Ok(Bank { address, settler, closing, tasks })
@@ -115,7 +115,7 @@ impl Bank {
 
     /// Returns when no settlement is under way.
     pub async fn wait_until_idle(&self) {
-        self.settler.under_way.wait().await;
+        self.settler.in_progress.wait().await;
     }
 
     /// Deletes all payment records.
@@ -123,11 +123,12 @@ impl Bank {
         self.settler.clear().await
     }
 
-    /// Stops accepting settlements, and waits up to `CLOSE_LIMIT` for pending settlements to be committed and reported.
+    /// Stops accepting settlements, and waits up to `CLOSE_TIMEOUT` for pending settlements to be committed and
+    /// reported.
     pub async fn close(&self) {
         self.closing.cancel();
         self.tasks.close();
-        if timeout(CLOSE_LIMIT, self.tasks.wait()).await.is_err() {
+        if timeout(CLOSE_TIMEOUT, self.tasks.wait()).await.is_err() {
             tracing::warn!("the bank shut down before all settlements were finished");
         }
     }

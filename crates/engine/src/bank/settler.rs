@@ -17,19 +17,19 @@ use crate::clock::now_us;
 use crate::protocol::bank::{BankReply, Settlement, SettlementRecord};
 
 /// How long the bank waits to read a lock's current epoch (fencing token) before it rejects the payment.
-const GUARD_LIMIT: Duration = Duration::from_secs(2);
+const EPOCH_READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for each operation on the bank's database, except commits. Replicas wait a little longer than this for
 /// the bank's reply.
-const STORE_LIMIT: Duration = Duration::from_secs(3);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for a commit, and for checking its outcome if the reply is lost. It is long because a paused database
 /// still commits when it resumes, and the bank must report that payment.
-const COMMIT_LIMIT: Duration = Duration::from_secs(60);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(super) struct Settler {
     pub(super) connections: Connections,
     /// Has a token for each settlement that is under way. It is closed, so it can be awaited at any time.
-    pub(super) under_way: TaskTracker,
+    pub(super) in_progress: TaskTracker,
     /// The latest error of the bank's own database.
     pub(super) failure: watch::Sender<Option<String>>,
     epochs: EpochReader,
@@ -39,20 +39,20 @@ pub(super) struct Settler {
 
 impl Settler {
     pub(super) fn new(
-        own: PgConnectOptions,
-        arena: PgConnectOptions,
+        bank_database: PgConnectOptions,
+        run_database: PgConnectOptions,
         guards: &[Guard],
         settled: mpsc::UnboundedSender<SettledPayment>,
     ) -> Settler {
         let guards = Mutex::new(guards.to_vec());
-        let under_way = TaskTracker::new();
-        under_way.close();
+        let in_progress = TaskTracker::new();
+        in_progress.close();
         let failure = watch::Sender::new(None);
         Settler {
-            connections: Connections::new(own),
-            under_way,
+            connections: Connections::new(bank_database),
+            in_progress,
             failure,
-            epochs: EpochReader::new(arena),
+            epochs: EpochReader::new(run_database),
             guards,
             settled,
         }
@@ -67,25 +67,25 @@ impl Settler {
     }
 
     pub(super) async fn settle(&self, settlement: &Settlement) -> Result<BankReply, BankError> {
-        let _token = self.under_way.token();
-        self.try_to_settle(settlement).await.inspect_err(|error| self.report(error))
+        let _token = self.in_progress.token();
+        self.try_to_settle(settlement).await.inspect_err(|error| self.report_failure(error))
     }
 
-    fn report(&self, error: &BankError) {
+    fn report_failure(&self, error: &BankError) {
         if !matches!(error, BankError::Epoch(_)) {
             self.failure.send_replace(Some(error.to_string()));
         }
     }
 
     async fn try_to_settle(&self, settlement: &Settlement) -> Result<BankReply, BankError> {
-        let read = within(STORE_LIMIT, async {
+        let read = with_timeout(DATABASE_TIMEOUT, async {
             let mut connection = self.connections.get().await?;
             sqlx::query("begin").execute(&mut *connection).await?;
-            let seen = tables::read_sink_state(&mut connection, &settlement.slot, &settlement.lock).await?;
-            Ok((connection, seen))
+            let sink_state = tables::read_sink_state(&mut connection, &settlement.slot, &settlement.lock).await?;
+            Ok((connection, sink_state))
         });
         let guards = self.guards();
-        let (mut connection, seen) = match read.await {
+        let (mut connection, sink_state) = match read.await {
             Ok(read) => read,
             // The bank's database is unavailable, so the fencing check cannot run. Fail closed: reject the payment,
             // even though the rejection cannot be recorded.
@@ -93,19 +93,19 @@ impl Settler {
                 tracing::warn!(%error, attempt = %settlement.attempt, "rejected a settlement without recording it");
                 // It may only have waited behind other payments, whose check waits for the lock's row.
                 if !matches!(error, BankError::Timeout) {
-                    self.report(&error);
+                    self.report_failure(&error);
                 }
                 return Ok(BankReply::GuardUnreachable { guard_unreachable: Guard::CurrentEpoch });
             }
             Err(error) => return Err(error),
         };
-        let (reply, locked) = self.check(settlement, &guards, seen).await;
+        let (reply, locked_epoch) = self.check(settlement, &guards, sink_state).await;
         let answer = reply.effect_answer();
-        let recorded = within(STORE_LIMIT, tables::record(&mut connection, settlement, &answer)).await;
+        let recorded = with_timeout(DATABASE_TIMEOUT, tables::record(&mut connection, settlement, &answer)).await;
         let (id, nth) = match recorded {
             Ok(recorded) => recorded,
             Err(error) => {
-                unlock(locked).await;
+                unlock(locked_epoch).await;
                 return Err(error);
             }
         };
@@ -118,7 +118,7 @@ impl Settler {
             // Ignore a failed send: the receiver may be gone.
             self.settled.send(SettledPayment { at_us, attempt, lock, slot, epoch, answer, nth }).unwrap_or_default();
         }
-        unlock(locked).await;
+        unlock(locked_epoch).await;
         committed?;
         Ok(match reply {
             BankReply::Accepted { .. } => BankReply::Accepted { accepted: true, nth },
@@ -132,36 +132,36 @@ impl Settler {
         &self,
         settlement: &Settlement,
         guards: &[Guard],
-        seen: SinkState,
+        sink_state: SinkState,
     ) -> (BankReply, Option<LockedEpoch<'_>>) {
-        let others: Vec<Guard> = guards.iter().copied().filter(|guard| *guard != Guard::CurrentEpoch).collect();
-        if let Some(rejected_by) = guard::rejects(&others, settlement.epoch, &seen) {
+        let other_guards: Vec<Guard> = guards.iter().copied().filter(|guard| *guard != Guard::CurrentEpoch).collect();
+        if let Some(rejected_by) = guard::rejects(&other_guards, settlement.epoch, &sink_state) {
             return (BankReply::Rejected { rejected_by }, None);
         }
         if !guards.contains(&Guard::CurrentEpoch) {
             return (BankReply::Accepted { accepted: true, nth: 0 }, None);
         }
-        let locked = match timeout(GUARD_LIMIT, self.epochs.lock(&settlement.lock)).await {
-            Ok(Ok(locked)) => locked,
+        let locked_epoch = match timeout(EPOCH_READ_TIMEOUT, self.epochs.lock(&settlement.lock)).await {
+            Ok(Ok(locked_epoch)) => locked_epoch,
             failed => {
                 let error = failed.map(|failed| failed.err());
                 tracing::info!(?error, lock = settlement.lock, "the bank could not read the lock's current epoch");
                 return (BankReply::GuardUnreachable { guard_unreachable: Guard::CurrentEpoch }, None);
             }
         };
-        let seen = SinkState { current_epoch: locked.epoch, ..seen };
-        let reply = match guard::rejects(&[Guard::CurrentEpoch], settlement.epoch, &seen) {
+        let sink_state = SinkState { current_epoch: locked_epoch.epoch, ..sink_state };
+        let reply = match guard::rejects(&[Guard::CurrentEpoch], settlement.epoch, &sink_state) {
             Some(rejected_by) => BankReply::Rejected { rejected_by },
             None => BankReply::Accepted { accepted: true, nth: 0 },
         };
-        (reply, Some(locked))
+        (reply, Some(locked_epoch))
     }
 
     /// Commits. If the connection breaks before the reply arrives, looks in the table to see whether the commit
     /// succeeded.
     async fn commit(&self, mut connection: BorrowedConnection<'_>, id: i64) -> Result<(), BankError> {
         let committing = sqlx::query("commit").execute(&mut *connection);
-        let lost = match timeout(COMMIT_LIMIT, committing).await {
+        let commit_error = match timeout(COMMIT_TIMEOUT, committing).await {
             Ok(Ok(_)) => {
                 connection.return_to_pool();
                 return Ok(());
@@ -170,9 +170,9 @@ impl Settler {
             Err(_) => BankError::Timeout,
         };
         drop(connection);
-        let search = async {
+        let look_for_record = async {
             loop {
-                match within(STORE_LIMIT, async {
+                match with_timeout(DATABASE_TIMEOUT, async {
                     Ok(tables::is_recorded(&mut *self.connections.get().await?, id).await?)
                 })
                 .await
@@ -182,14 +182,14 @@ impl Settler {
                 }
             }
         };
-        match timeout(COMMIT_LIMIT, search).await {
+        match timeout(COMMIT_TIMEOUT, look_for_record).await {
             Ok(true) => Ok(()),
-            _ => Err(lost),
+            _ => Err(commit_error),
         }
     }
 
     pub(super) async fn clear(&self) -> Result<(), BankError> {
-        within(STORE_LIMIT, async {
+        with_timeout(DATABASE_TIMEOUT, async {
             let mut connection = self.connections.get().await?;
             tables::delete_all(&mut connection).await?;
             connection.return_to_pool();
@@ -200,7 +200,7 @@ impl Settler {
 
     /// The latest settlements, newest first.
     pub(super) async fn list(&self, limit: u32) -> Result<Vec<SettlementRecord>, BankError> {
-        within(STORE_LIMIT, async {
+        with_timeout(DATABASE_TIMEOUT, async {
             let mut connection = self.connections.get().await?;
             let listed = tables::list(&mut connection, limit).await?;
             connection.return_to_pool();
@@ -210,14 +210,14 @@ impl Settler {
     }
 }
 
-async fn unlock(locked: Option<LockedEpoch<'_>>) {
-    if let Some(locked) = locked
-        && timeout(GUARD_LIMIT, locked.unlock()).await.is_err()
+async fn unlock(locked_epoch: Option<LockedEpoch<'_>>) {
+    if let Some(locked_epoch) = locked_epoch
+        && timeout(EPOCH_READ_TIMEOUT, locked_epoch.unlock()).await.is_err()
     {
         tracing::debug!("the bank timed out while unlocking an epoch's row; closing the connection instead");
     }
 }
 
-async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, BankError>>) -> Result<T, BankError> {
+async fn with_timeout<T>(limit: Duration, work: impl Future<Output = Result<T, BankError>>) -> Result<T, BankError> {
     timeout(limit, work).await.unwrap_or(Err(BankError::Timeout))
 }

@@ -22,17 +22,17 @@ pub async fn check(lab: &Lab, program: &AdapterProgram) -> Result<CheckReport, O
         return Err(OwnError::SharedStores);
     }
     let arena = lab.arena(&BTreeMap::new()).await?;
-    let failed = |error| LabError::Lab(format!("cannot check the adapter: {error}"));
+    let to_lab_error = |error| LabError::Lab(format!("cannot check the adapter: {error}"));
     let report = async {
-        let report = check_in(&arena, program).await.map_err(failed)?;
+        let report = check_in_arena(&arena, program).await.map_err(to_lab_error)?;
         let Some(store) = report.coordinator() else { return Ok(report) };
         // etcd and ZooKeeper are optional and slow to start. Start one only if a first check without it shows that the
         // adapter needs it.
         arena.start_coordinator(store).await?;
-        check_in(&arena, program).await.map_err(failed)
+        check_in_arena(&arena, program).await.map_err(to_lab_error)
     }
     .await;
-    let failure = failure_of(&arena).await;
+    let failure = lab_failure_of(&arena).await;
     arena.close().await;
     match failure {
         Some(why) => Err(LabError::Lab(why).into()),
@@ -40,17 +40,17 @@ pub async fn check(lab: &Lab, program: &AdapterProgram) -> Result<CheckReport, O
     }
 }
 
-/// What the check has seen proves nothing if the disk is full, or a store has ended.
-async fn failure_of(arena: &Arena) -> Option<String> {
+/// Reports a full disk or a store that has ended. In both cases, the result of the check proves nothing.
+async fn lab_failure_of(arena: &Arena) -> Option<String> {
     for (endpoint, store) in arena.stores().collect::<Vec<_>>() {
         if store.process().await.is_none() {
-            return Some(disk::explained(format!("{endpoint} ended during the check"), arena.folder()));
+            return Some(disk::with_low_space_hint(format!("{endpoint} ended during the check"), arena.folder()));
         }
     }
-    disk::full(arena.folder())
+    disk::full_disk_message(arena.folder())
 }
 
-async fn check_in(
+async fn check_in_arena(
     arena: &Arena,
     program: &AdapterProgram,
 ) -> Result<CheckReport, Box<dyn std::error::Error + Send + Sync>> {
@@ -64,25 +64,23 @@ async fn check_in(
             links.set_upstream(store, upstream);
         }
     }
-    let mut own_ports = links.add(NAME)?;
-    own_ports.retain(|store, _| arena.store(*store).is_some());
+    let mut checker_ports = links.add(NAME)?;
+    checker_ports.retain(|store, _| arena.store(*store).is_some());
     let addresses = Addresses { ports: links.add_adapter_ports(NAME)?, database: arena.postgres_login().database };
-    let for_reading = Addresses { ports: own_ports, ..Addresses::default() };
+    let checker_addresses = Addresses { ports: checker_ports, ..Addresses::default() };
 
     let mut checker = arena.spawn_command("adapter-check", NAME).await?;
-    checker
-        .stdin
-        .write_all(format!("{}\n", serde_json::to_string(&(program, addresses, for_reading))?).as_bytes())
-        .await?;
+    let request = serde_json::to_string(&(program, addresses, checker_addresses))?;
+    checker.stdin.write_all(format!("{request}\n").as_bytes()).await?;
     let mut line = String::new();
     BufReader::new(checker.stdout).read_line(&mut line).await?;
     let mut report: CheckReport = serde_json::from_str(&line)?;
 
     let messages: Vec<_> = std::iter::from_fn(|| messages.try_recv().ok()).collect();
     report.explain_kept_lock(&messages);
-    let used: BTreeSet<_> =
+    let used_stores: BTreeSet<_> =
         messages.iter().filter(|message| message.decoded.is_some()).map(|message| message.endpoint).collect();
-    if report.failure.is_none() && !report.profile.info().uses.iter().any(|store| used.contains(store)) {
+    if report.failure.is_none() && !report.profile.info().uses.iter().any(|store| used_stores.contains(store)) {
         let text = "The adapter sent nothing to the store that it names in \"uses\". Connect to the address given in \
             the hello request, because the lab injects faults only at that address.";
         report.failure = Some(text.to_owned());

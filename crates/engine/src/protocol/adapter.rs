@@ -41,7 +41,7 @@ impl Addresses {
     pub fn hello(&self, replica: &str, session: &str) -> String {
         let postgres = format!(
             "postgres://{ROLE}@{}/{}?sslmode=disable&application_name={session}",
-            self.of(Endpoint::Postgres),
+            self.host_and_port(Endpoint::Postgres),
             self.database
         );
         let redis: Vec<String> = (1..=Endpoint::REDIS_NODES).map(|node| self.redis_url(node)).collect();
@@ -51,17 +51,17 @@ impl Addresses {
             "replica": replica,
             "postgres": postgres,
             "redis": redis,
-            "etcd": self.of(Endpoint::Etcd),
-            "zookeeper": self.of(Endpoint::ZooKeeper),
+            "etcd": self.host_and_port(Endpoint::Etcd),
+            "zookeeper": self.host_and_port(Endpoint::ZooKeeper),
         })
         .to_string()
     }
 
     pub fn redis_url(&self, node: u8) -> String {
-        format!("redis://{}", self.of(Endpoint::Redis(node)))
+        format!("redis://{}", self.host_and_port(Endpoint::Redis(node)))
     }
 
-    fn of(&self, endpoint: Endpoint) -> String {
+    fn host_and_port(&self, endpoint: Endpoint) -> String {
         format!("127.0.0.1:{}", self.ports.get(&endpoint).copied().unwrap_or_default())
     }
 }

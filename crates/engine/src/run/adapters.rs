@@ -38,12 +38,12 @@ pub(super) fn check(setup: &Setup) -> Result<(), ActionError> {
 
 /// Completes when the replica has waited too long for its adapter, and logs that the adapter hangs.
 pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActionError {
-    let blocking = |run: &RunState| run.blocking_request(name).cloned();
+    let blocking_request = |run: &RunState| run.blocking_request(name).cloned();
     loop {
-        let Some(request) = env.state_watch.until(FOREVER, blocking).await else { continue };
-        let limit = ANSWER_MARGIN + Duration::from_micros(request.due_us.saturating_sub(now_us()));
-        if env.state_watch.until(limit, |run| (blocking(run).as_ref() != Some(&request)).then_some(())).await.is_none()
-        {
+        let Some(request) = env.state_watch.until(FOREVER, blocking_request).await else { continue };
+        let answer_timeout = ANSWER_MARGIN + Duration::from_micros(request.due_us.saturating_sub(now_us()));
+        let is_unblocked = |run: &RunState| (blocking_request(run).as_ref() != Some(&request)).then_some(());
+        if env.state_watch.until(answer_timeout, is_unblocked).await.is_none() {
             return ActionError::GateUnreachable(log_hang(env, name, &request.op));
         }
     }
@@ -52,9 +52,9 @@ pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActionError 
 /// Logs the adapter requests that are still unanswered and overdue when the run ends.
 pub(super) fn log_open_requests(env: &Environment) {
     for name in env.replicas.names() {
-        let open =
+        let unanswered =
             env.state_watch.read(|run| run.blocking_request(&name).filter(|_| !run.adapters.hangs(&name)).cloned());
-        if let Some(request) = open.filter(|request| request.due_us < now_us()) {
+        if let Some(request) = unanswered.filter(|request| request.due_us < now_us()) {
             log_hang(env, &name, &request.op);
         }
     }

@@ -15,7 +15,7 @@ impl Aliases {
     }
 
     /// The name that the script uses for a replica.
-    fn name_of(&self, replica: &str) -> String {
+    fn alias_of(&self, replica: &str) -> String {
         let swapped = self.0.iter().find(|(_, target)| *target == replica);
         swapped.map_or(replica, |(name, _)| name).to_owned()
     }
@@ -23,8 +23,8 @@ impl Aliases {
     /// Makes `name` refer to `replica`, by swapping the names of `replica` and the replica that is currently called
     /// `name`.
     pub fn exchange(&mut self, name: &str, replica: &str) {
-        let (before, other) = (self.resolve(name), self.name_of(replica));
-        self.0.insert(other, before);
+        let (previous_target, previous_alias) = (self.resolve(name), self.alias_of(replica));
+        self.0.insert(previous_alias, previous_target);
         self.0.insert(name.to_owned(), replica.to_owned());
         self.0.retain(|name, target| name != target);
     }

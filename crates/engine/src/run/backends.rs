@@ -44,9 +44,9 @@ pub async fn terminate_all(env: &Environment) -> Result<i64, ActionError> {
     terminate(env, TERMINATE_ALL, "_bank").await
 }
 
-async fn terminate(env: &Environment, statement: &'static str, owner: &str) -> Result<i64, ActionError> {
+async fn terminate(env: &Environment, statement: &'static str, parameter: &str) -> Result<i64, ActionError> {
     let mut connection = env.arena.connect_postgres().await.map_err(ActionError::lab)?;
-    let query = sqlx::query_scalar::<_, i64>(statement).bind(owner).fetch_one(&mut connection);
+    let query = sqlx::query_scalar::<_, i64>(statement).bind(parameter).fetch_one(&mut connection);
     let count = match timeout(TIMEOUT, query).await {
         Ok(count) => count.map_err(ActionError::lab)?,
         Err(_) => {
@@ -55,6 +55,11 @@ async fn terminate(env: &Environment, statement: &'static str, owner: &str) -> R
             )));
         }
     };
-    outsider::note(env, Endpoint::Postgres, statement.replace("$1", &format!("'{owner}'")), format!("{count} ended"));
+    outsider::note(
+        env,
+        Endpoint::Postgres,
+        statement.replace("$1", &format!("'{parameter}'")),
+        format!("{count} ended"),
+    );
     Ok(count)
 }

@@ -11,31 +11,31 @@ pub fn with_interval(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> 
     // The conversion cannot overflow, because validation limits `every_s` to one hour.
     let every_s = u32::try_from(every_s.max(1)).unwrap_or(u32::MAX);
     for schedule in catalog.iter_mut().filter(|schedule| schedule.follows_every_s()) {
-        let nth = defaults.iter().position(|default| default.name == schedule.name).unwrap_or_default() as u64;
-        let offset_s = u64::from(every_s) * nth / count;
-        schedule.cron = expression(every_s, u32::try_from(offset_s).unwrap_or_default());
+        let index = defaults.iter().position(|default| default.name == schedule.name).unwrap_or_default() as u64;
+        let offset_s = u64::from(every_s) * index / count;
+        schedule.cron = cron_expression(every_s, u32::try_from(offset_s).unwrap_or_default());
     }
     catalog
 }
 
 /// Returns a cron expression if the period divides a minute or an hour evenly, and an `@every` interval otherwise.
 /// Cron's `*/n` restarts each minute or hour, so any other period would leave uneven gaps between fire times.
-fn expression(every_s: u32, offset_s: u32) -> String {
+fn cron_expression(every_s: u32, offset_s: u32) -> String {
     let (minute, second) = (offset_s / 60, offset_s % 60);
     match every_s {
         1 => "* * * * * *".to_owned(),
-        2..60 if 60 % every_s == 0 => format!("{} * * * * *", stepped(second, every_s)),
+        2..60 if 60 % every_s == 0 => format!("{} * * * * *", cron_step_field(second, every_s)),
         60 => format!("{second} * * * * *"),
         3600 => format!("{second} {minute} * * * *"),
         61..3600 if every_s.is_multiple_of(60) && 3600 % every_s == 0 => {
-            format!("{second} {} * * * *", stepped(minute, every_s / 60))
+            format!("{second} {} * * * *", cron_step_field(minute, every_s / 60))
         }
         _ => Interval::new(every_s, offset_s).to_string(),
     }
 }
 
 /// Builds a cron field that starts at `first` and repeats in steps of `every`.
-fn stepped(first: u32, every: u32) -> String {
+fn cron_step_field(first: u32, every: u32) -> String {
     if first == 0 { format!("*/{every}") } else { format!("{first}-59/{every}") }
 }
 

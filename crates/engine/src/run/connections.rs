@@ -17,10 +17,10 @@ use crate::error::LabError;
 use crate::lab::Lab;
 
 /// The Postgres connections that every run needs: three for the observer, one for the bank, and one for `sql` steps.
-const PER_RUN: usize = 5;
+const BASE_CONNECTIONS_PER_RUN: usize = 5;
 
 /// How long to wait for other runs to free Postgres connections.
-const WAIT_LIMIT: Duration = Duration::from_secs(10);
+const RESERVATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Refuses a set-up that would exceed `max_connections` of a private Postgres.
 pub(super) fn check_size(setup: &Setup) -> Result<(), ActionError> {
@@ -37,7 +37,7 @@ pub(super) fn check_size(setup: &Setup) -> Result<(), ActionError> {
 /// Grows the reservation to the number of Postgres connections that `setup` needs.
 pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActionError> {
     check_size(setup)?;
-    wait_for(reservation.grow_to(of_setup(setup))).await
+    await_reservation(reservation.grow_to(demand_of_setup(setup))).await
 }
 
 /// Reserves the connections of a new run, which may replace the run that holds `old`.
@@ -48,12 +48,14 @@ pub async fn reserve_new(
 ) -> Result<(Reservation, ReplacementOrder), ActionError> {
     check_size(setup)?;
     let reservation = lab.new_reservation();
-    let room = wait_for(reservation.reserve_to_replace(old.unwrap_or(&lab.new_reservation()), of_setup(setup))).await?;
-    Ok((reservation, room))
+    let no_reservation = lab.new_reservation();
+    let old = old.unwrap_or(&no_reservation);
+    let replacement_order = await_reservation(reservation.reserve_to_replace(old, demand_of_setup(setup))).await?;
+    Ok((reservation, replacement_order))
 }
 
-async fn wait_for<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Result<T, ActionError> {
-    match timeout(WAIT_LIMIT, reserved).await {
+async fn await_reservation<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Result<T, ActionError> {
+    match timeout(RESERVATION_TIMEOUT, reserved).await {
         Ok(reserved) => reserved.map_err(|error| ActionError::NoConnections(error.to_string())),
         Err(_) => Err(ActionError::NoConnections(
             "the shared Postgres has too few free connections. Try again when other runs have ended, or raise \
@@ -65,9 +67,9 @@ async fn wait_for<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Res
 
 /// Returns the most Postgres connections that a scenario needs at any step. Reserving them up front means that no step
 /// has to wait.
-pub(super) fn of_scenario(scenario: &Scenario) -> ConnectionDemand {
+pub(super) fn demand_of_scenario(scenario: &Scenario) -> ConnectionDemand {
     let mut setup = scenario.setup.clone();
-    let mut highest = of_setup(&setup);
+    let mut highest = demand_of_setup(&setup);
     for step in &scenario.steps {
         match &step.action {
             Action::Add(names) => setup.replicas.extend_from_slice(names),
@@ -79,27 +81,28 @@ pub(super) fn of_scenario(scenario: &Scenario) -> ConnectionDemand {
             Action::Schedule(update) => setup.change_catalog(&update.changes).unwrap_or_default(),
             _ => continue,
         }
-        let now = of_setup(&setup);
-        highest = ConnectionDemand { required: highest.required.max(now.required), peak: highest.peak.max(now.peak) };
+        let current = demand_of_setup(&setup);
+        highest =
+            ConnectionDemand { required: highest.required.max(current.required), peak: highest.peak.max(current.peak) };
     }
     highest
 }
 
-fn of_setup(setup: &Setup) -> ConnectionDemand {
-    let of_replica = |name: &String| {
-        let own = setup.of_replica(name);
+fn demand_of_setup(setup: &Setup) -> ConnectionDemand {
+    let connections_of_replica = |name: &String| {
+        let replica_setup = setup.of_replica(name);
         // Count no connections for an unknown strategy. The replica reports that error when it fails to start.
-        let for_lock = strategies::dispatch(&own.strategy, CountSessions(&own)).unwrap_or(0);
-        let (for_ledger, for_audit) = (usize::from(own.sink == SinkName::Ledger), 1);
+        let for_lock = strategies::dispatch(&replica_setup.strategy, CountSessions(&replica_setup)).unwrap_or(0);
+        let (for_ledger, for_audit) = (usize::from(replica_setup.sink == SinkName::Ledger), 1);
         setup.catalog().len() * (for_lock + for_ledger) + for_audit
     };
-    let required = PER_RUN + setup.replicas.iter().map(of_replica).sum::<usize>();
+    let required = BASE_CONNECTIONS_PER_RUN + setup.replicas.iter().map(connections_of_replica).sum::<usize>();
     // The bank needs one connection per payment, and a second one if it checks the current epoch.
-    let per_effect = match setup.sink {
+    let per_payment = match setup.sink {
         SinkName::Bank => 1 + usize::from(setup.guard.contains(&Guard::CurrentEpoch)),
         SinkName::Ledger => 0,
     };
-    ConnectionDemand { required, peak: required + per_effect * setup.replicas.len() }
+    ConnectionDemand { required, peak: required + per_payment * setup.replicas.len() }
 }
 
 /// Counts the Postgres connections that a lock strategy opens.
@@ -133,7 +136,7 @@ mod tests {
             remove = "B"
         "#;
         let scenario = Scenario::parse(text).unwrap();
-        assert_eq!(of_setup(&scenario.setup), ConnectionDemand { required: 6, peak: 7 });
-        assert_eq!(of_scenario(&scenario), ConnectionDemand { required: 13, peak: 15 });
+        assert_eq!(demand_of_setup(&scenario.setup), ConnectionDemand { required: 6, peak: 7 });
+        assert_eq!(demand_of_scenario(&scenario), ConnectionDemand { required: 13, peak: 15 });
     }
 }

@@ -14,11 +14,11 @@ use super::environment::Environment;
 use super::error::ActionError;
 use super::outsider;
 
-const LIMIT: Duration = Duration::from_secs(20);
+const ADMIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// SQL that raises the Postgres sequence for epochs (fencing tokens) to at least the highest epoch in `lock_epochs`,
 /// and returns the sequence's value.
-const RAISE_SEQUENCE: &str = "\
+const RAISE_EPOCH_SEQUENCE_SQL: &str = "\
 select setval('lock_epochs_minted', greatest(max(epoch), (select last_value from lock_epochs_minted)))::text
   from lock_epochs having count(*) > 0";
 
@@ -49,15 +49,16 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
     if !setup.needs_epochs() || env.stores.check_runs(Endpoint::Postgres).is_err() {
         return Ok(());
     }
-    let highest = env.observer.rows(RAISE_SEQUENCE).await?.pop().and_then(|text| text.parse::<i64>().ok());
+    let mut rows = env.observer.rows(RAISE_EPOCH_SEQUENCE_SQL).await?;
+    let highest = rows.pop().and_then(|text| text.parse::<i64>().ok());
     let Some(highest) = highest else { return Ok(()) };
     for store in setup.coordinators().into_iter().filter(|store| env.stores.check_runs(*store).is_ok()) {
-        let counted = async {
+        let raise_revision = async {
             let mut admin = env.arena.connect_coordinator(store).await?;
             while admin.bump_revision().await? < highest {}
             Ok(())
         };
-        perform(env, store, &format!("count up to {highest}"), counted).await?;
+        run_admin_command(env, store, &format!("count up to {highest}"), raise_revision).await?;
     }
     Ok(())
 }
@@ -70,44 +71,46 @@ pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActionError> {
         return Ok(());
     }
     for store in setup.coordinators() {
-        let emptied = async { env.arena.connect_coordinator(store).await?.clear_queues().await };
-        perform(env, store, "end all leases", emptied).await?;
+        let clear_queues = async { env.arena.connect_coordinator(store).await?.clear_queues().await };
+        run_admin_command(env, store, "end all leases", clear_queues).await?;
     }
     Ok(())
 }
 
 pub async fn end_etcd_lease(env: &Environment, lease: &str) -> Result<(), ActionError> {
-    let revoked = async { env.arena.connect_coordinator(Endpoint::Etcd).await?.revoke(lease).await };
-    perform(env, Endpoint::Etcd, &format!("end the lease {lease}"), revoked).await
+    let revoke = async { env.arena.connect_coordinator(Endpoint::Etcd).await?.revoke(lease).await };
+    run_admin_command(env, Endpoint::Etcd, &format!("end the lease {lease}"), revoke).await
 }
 
 /// Deletes the session's nodes. The replica closes the session itself before its next command.
 pub async fn end_zookeeper_session(env: &Environment, attempt: &AttemptId) -> Result<(), ActionError> {
-    let is_own = |node: &str| {
+    let belongs_to_attempt = |node: &str| {
         let Some((_, token)) = parse_node(node) else { return false };
         env.state_watch.read(|run| run.owners.get(&Token(token.to_owned())) == Some(attempt))
     };
-    let deleted = async { env.arena.connect_coordinator(Endpoint::ZooKeeper).await?.delete_nodes(is_own).await };
-    perform(env, Endpoint::ZooKeeper, &format!("end the session of {attempt}"), deleted).await
+    let delete =
+        async { env.arena.connect_coordinator(Endpoint::ZooKeeper).await?.delete_nodes(belongs_to_attempt).await };
+    run_admin_command(env, Endpoint::ZooKeeper, &format!("end the session of {attempt}"), delete).await
 }
 
 pub async fn delete_all(env: &Environment) -> Result<(), ActionError> {
     let started = env.state().coordinators.clone();
     for store in started {
-        let deleted = async { env.arena.connect_coordinator(store).await?.delete_all().await };
-        perform(env, store, "delete all keys", deleted).await?;
+        let delete = async { env.arena.connect_coordinator(store).await?.delete_all().await };
+        run_admin_command(env, store, "delete all keys", delete).await?;
     }
     Ok(())
 }
 
-async fn perform(
+/// Awaits a command to etcd or ZooKeeper with a timeout, and logs `description` if the command succeeds.
+async fn run_admin_command(
     env: &Environment,
     store: Endpoint,
-    what: &str,
-    done: impl Future<Output = io::Result<()>>,
+    description: &str,
+    command: impl Future<Output = io::Result<()>>,
 ) -> Result<(), ActionError> {
-    let done = timeout(LIMIT, done).await.unwrap_or_else(|late| Err(late.into()));
-    done.map_err(|error| ActionError::Inconclusive(format!("{store} could not {what}: {error}")))?;
-    outsider::note(env, store, what, "done");
+    let result = timeout(ADMIN_COMMAND_TIMEOUT, command).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+    result.map_err(|error| ActionError::Inconclusive(format!("{store} could not {description}: {error}")))?;
+    outsider::note(env, store, description, "done");
     Ok(())
 }

@@ -71,9 +71,9 @@ type ConnectionKey = (String, Endpoint, u64);
 #[derive(Default)]
 struct ConnectionState {
     /// The command in the latest request on this connection, if known.
-    latest: Option<MessageLabel>,
+    latest_label: Option<MessageLabel>,
     /// Whether the link has forwarded any part of the reply to the latest request.
-    answered: bool,
+    is_answered: bool,
 }
 
 /// Matches the network messages that the links forward with the commands that the replicas report.
@@ -86,7 +86,7 @@ pub struct Correlator {
     connections: HashMap<ConnectionKey, ConnectionState>,
     /// The pending messages of each connection, with their arrival times. Empty queues are removed, because this map is
     /// scanned for every event and a run has hundreds of connections.
-    waiting: HashMap<ConnectionKey, VecDeque<(u64, LinkMessage)>>,
+    pending_messages: HashMap<ConnectionKey, VecDeque<(u64, LinkMessage)>>,
 }
 
 impl Correlator {
@@ -134,44 +134,47 @@ impl Correlator {
     /// Buffers a message that a link has forwarded. Call [`Correlator::take_ready`] afterwards.
     pub fn add_message(&mut self, now_us: u64, message: LinkMessage) {
         let connection = (message.replica.clone(), message.endpoint, message.connection);
-        self.waiting.entry(connection).or_default().push_back((now_us, message));
+        self.pending_messages.entry(connection).or_default().push_back((now_us, message));
     }
 
     /// Forgets a replica process. Call this when the process is gone and all its messages have arrived.
     pub fn remove_process(&mut self, replica: &str, incarnation: u32) {
         self.announced.retain(|key, _| key.replica != replica || key.incarnation != incarnation);
         self.last_event_us.insert((replica.to_owned(), incarnation), u64::MAX);
-        self.connections.retain(|key, _| key.0 != replica || self.waiting.contains_key(key));
+        self.connections.retain(|key, _| key.0 != replica || self.pending_messages.contains_key(key));
     }
 
     /// Removes and returns the messages that are matched to a command or can no longer be matched. Each connection's
     /// messages stay in order.
     pub fn take_ready(&mut self, now_us: u64) -> Vec<LabelledMessage> {
-        let Correlator { announced, last_event_us, connections, waiting } = self;
+        let Correlator { announced, last_event_us, connections, pending_messages } = self;
         let mut ready = Vec::new();
-        waiting.retain(|key, messages| {
+        pending_messages.retain(|key, messages| {
             let connection = connections.entry(key.clone()).or_default();
-            while let Some((came_us, message)) = messages.front() {
+            while let Some((arrived_us, message)) = messages.front() {
                 let label = match message.direction {
                     Direction::Reply => {
-                        connection.answered = true;
-                        connection.latest.clone()
+                        connection.is_answered = true;
+                        connection.latest_label.clone()
                     }
                     Direction::Request => {
                         // If no reply has arrived since the previous request, this message is a continuation of that
                         // request.
-                        let more = connection.latest.clone().filter(|_| !connection.answered);
-                        let label = more.or_else(|| take_announced(announced, message));
-                        let may_come = message.session.as_ref().is_none_or(|key| {
+                        let continued_label = connection.latest_label.clone().filter(|_| !connection.is_answered);
+                        let label = continued_label.or_else(|| take_announced(announced, message));
+                        let may_be_announced_later = message.session.as_ref().is_none_or(|key| {
                             let last_event_us = last_event_us.get(&(key.replica.clone(), key.incarnation));
-                            is_announced(&key.session)
+                            announces_commands(&key.session)
                                 && last_event_us.is_none_or(|last_event_us| *last_event_us <= message.read_us())
                         });
-                        if label.is_none() && may_come && now_us < came_us.saturating_add(MATCH_TIMEOUT_US) {
+                        if label.is_none()
+                            && may_be_announced_later
+                            && now_us < arrived_us.saturating_add(MATCH_TIMEOUT_US)
+                        {
                             return true;
                         }
-                        connection.answered = false;
-                        connection.latest.clone_from(&label);
+                        connection.is_answered = false;
+                        connection.latest_label.clone_from(&label);
                         label
                     }
                 };
@@ -185,7 +188,7 @@ impl Correlator {
     }
 
     pub fn is_waiting(&self) -> bool {
-        !self.waiting.is_empty()
+        !self.pending_messages.is_empty()
     }
 
     fn announce(&mut self, key: SessionKey, at_us: u64, label: MessageLabel) {
@@ -196,7 +199,7 @@ impl Correlator {
 
 /// Whether the replica reports the requests that it sends on the connection named `session`. True for a schedule's
 /// connections, such as `settle-invoices/lock` and `settle-invoices/bank`. False for `audit`.
-fn is_announced(session: &str) -> bool {
+fn announces_commands(session: &str) -> bool {
     session.contains('/')
 }
 
@@ -207,9 +210,9 @@ fn take_announced(
     message: &LinkMessage,
 ) -> Option<MessageLabel> {
     let read_us = message.read_us();
-    let of_session = announced.get_mut(message.session.as_ref()?)?;
-    let place = of_session.iter().rposition(|announced| announced.at_us <= read_us)?;
-    of_session.drain(..=place).next_back().map(|announced| announced.label)
+    let session_commands = announced.get_mut(message.session.as_ref()?)?;
+    let index = session_commands.iter().rposition(|announced| announced.at_us <= read_us)?;
+    session_commands.drain(..=index).next_back().map(|announced| announced.label)
 }
 
 #[cfg(test)]

@@ -13,13 +13,15 @@ use super::{backends, coordinators};
 use crate::clock::now_us;
 use crate::protocol::control::ControlMessage;
 
-const INTERVAL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// A replay skips time, but a running job, an etcd lease, or a session in ZooKeeper or Postgres still follows the real
+/// clock. The enforcer ends each of them at the moment when it would have ended in the original run.
 #[derive(Default)]
 pub(super) struct DeadlineEnforcer {
     is_watching: bool,
-    /// When each deadline that it has enforced had been set.
-    enforced: BTreeMap<DeadlineTarget, u64>,
+    /// The `set_us` of the last enforced deadline of each target, so that no deadline is enforced twice.
+    enforced_set_us: BTreeMap<DeadlineTarget, u64>,
 }
 
 impl DeadlineEnforcer {
@@ -28,29 +30,30 @@ impl DeadlineEnforcer {
         if std::mem::replace(&mut self.is_watching, true) {
             return;
         }
-        let upgrade = env.downgrade();
+        let find_environment = env.downgrade();
         tokio::spawn(async move {
-            while let Some(env) = upgrade() {
+            while let Some(env) = find_environment() {
                 if let Err(error) = env.enforcer.lock().await.enforce(&env).await {
                     tracing::debug!(%error, "a lease or a session could not be ended on time");
                 }
                 drop(env);
-                sleep(INTERVAL).await;
+                sleep(POLL_INTERVAL).await;
             }
         });
     }
 
     pub fn ms_to_next(&self, env: &Environment) -> Option<u64> {
-        self.open(env).iter().map(|(_, deadline)| deadline.at_us().saturating_sub(now_us()).div_ceil(1000)).min()
+        let pending = self.pending_deadlines(env);
+        pending.iter().map(|(_, deadline)| deadline.at_us().saturating_sub(now_us()).div_ceil(1000)).min()
     }
 
     /// Returns whether anything was due.
     pub async fn enforce(&mut self, env: &Environment) -> Result<bool, ActionError> {
-        let mut due = self.open(env);
+        let mut due = self.pending_deadlines(env);
         due.retain(|(_, deadline)| deadline.repeated_us > 0 && deadline.at_us() <= now_us());
-        for (what, deadline) in &due {
-            self.enforced.insert(what.clone(), deadline.set_us);
-            match what {
+        for (target, deadline) in &due {
+            self.enforced_set_us.insert(target.clone(), deadline.set_us);
+            match target {
                 DeadlineTarget::Job(attempt) => env
                     .replicas
                     .send_control(&attempt.replica, ControlMessage::EndWorkOf { attempt: attempt.clone() })?,
@@ -63,14 +66,15 @@ impl DeadlineEnforcer {
         Ok(!due.is_empty())
     }
 
-    /// Leaves out the deadlines of a store that is down, which have to wait for its return.
-    fn open(&self, env: &Environment) -> Vec<(DeadlineTarget, Deadline)> {
+    /// Returns the deadlines that are not enforced yet. Omits those of a store that is down, which must wait for its
+    /// return.
+    fn pending_deadlines(&self, env: &Environment) -> Vec<(DeadlineTarget, Deadline)> {
         env.state_watch.read(|run| {
-            let open = run.deadlines.iter().filter(|(what, deadline)| {
-                self.enforced.get(what) != Some(&deadline.set_us)
-                    && what.store().is_none_or(|store| run.store_runs(store))
+            let pending = run.deadlines.iter().filter(|(target, deadline)| {
+                self.enforced_set_us.get(target) != Some(&deadline.set_us)
+                    && target.store().is_none_or(|store| run.store_runs(store))
             });
-            open.map(|(what, deadline)| (what.clone(), deadline.clone())).collect()
+            pending.map(|(target, deadline)| (target.clone(), deadline.clone())).collect()
         })
     }
 }

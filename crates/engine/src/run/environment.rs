@@ -4,6 +4,9 @@
 //!
 //! Scenario files and live sessions use the same environment, and change it through the `actions` module. They differ
 //! only in who chooses the next action: the file or the learner.
+//!
+//! *Repeated time* is time that passed between two of the learner's moves, and that a replay skips instead of waiting.
+//! A *segment* is one part of the event log of a long live session.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -42,7 +45,7 @@ use crate::protocol::adapter::AdapterProgram;
 use crate::protocol::control::ControlMessage;
 
 /// How long a replica may take to set its clocks.
-const CLOCK_LIMIT: Duration = Duration::from_secs(5);
+const CLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Describes the run to start.
 #[derive(Clone, Debug)]
@@ -57,7 +60,7 @@ pub struct RunSpec {
     pub script: String,
     pub setup: Setup,
     /// The numbers of the Redis nodes that start as a primary with a Redis replica.
-    pub pairs: BTreeSet<u8>,
+    pub replicated_nodes: BTreeSet<u8>,
     /// Whether the run is a live session.
     pub live: bool,
 }
@@ -99,7 +102,7 @@ pub struct EnvironmentParts {
     pub reservation: Reservation,
     pub(super) enforcer: tokio::sync::Mutex<DeadlineEnforcer>,
     traffic: Arc<Traffic>,
-    pub(super) plan: RunSpec,
+    pub(super) spec: RunSpec,
     state: Mutex<MutableState>,
     log_writers: LogWriters,
 }
@@ -112,25 +115,25 @@ pub struct MutableState {
     pub catalog: Vec<Schedule>,
     /// For each killed replica: when it was killed, in Unix milliseconds, and which cron schedules existed then. The
     /// time is simulated time if the scenario sets the clock.
-    pub killed: BTreeMap<String, (i64, Vec<Schedule>)>,
+    pub killed_replicas: BTreeMap<String, (i64, Vec<Schedule>)>,
     /// The latest fired slot of each schedule.
-    pub fired: BTreeMap<String, Slot>,
+    pub latest_fired_slots: BTreeMap<String, Slot>,
     /// The fire time of the newest slot, in Unix milliseconds. Keeps the fire times of new slots unique.
     pub newest_fire_ms: i64,
     /// For each attempt, the number of the latest gate hit from which it was told to resume.
-    pub passed: BTreeMap<AttemptId, u64>,
+    pub passed_gate_stops: BTreeMap<AttemptId, u64>,
     /// Offsets of the replicas' wall clocks in milliseconds. Replicas without an entry use the machine's time.
-    pub clocks: BTreeMap<String, i64>,
+    pub clock_shifts_ms: BTreeMap<String, i64>,
     /// The total time by which `elapse` actions have advanced the replicas' lease clocks.
     pub elapsed_ms: u64,
     /// The part of that time which stands for real time.
     pub repeated_ms: u64,
     /// How much longer a replay has taken than its `pass_time` steps asked for. The next one makes up for it.
     pub(super) overrun_ms: u64,
-    /// The repeated time that each store has missed while it was down.
-    pub(super) missed_ms: BTreeMap<Endpoint, u64>,
-    /// The statements that move the timestamps in Postgres, once a replay has needed them.
-    pub(super) shifts: Vec<String>,
+    /// For each store, the replayed time by which its expiries have yet to be moved, because the store was down.
+    pub(super) pending_ageing_ms: BTreeMap<Endpoint, u64>,
+    /// The SQL statements that move the timestamps in Postgres. Empty until a replay needs them.
+    pub(super) shift_statements: Vec<String>,
     /// Maps the replica names that the scenario uses to the replicas that currently stand for them.
     pub aliases: Aliases,
     /// Which of etcd and ZooKeeper the run has needed so far.
@@ -146,16 +149,16 @@ impl MutableState {
             id,
             setup,
             catalog,
-            fired: BTreeMap::new(),
-            killed: BTreeMap::new(),
+            latest_fired_slots: BTreeMap::new(),
+            killed_replicas: BTreeMap::new(),
             newest_fire_ms: 0,
-            passed: BTreeMap::new(),
-            clocks: BTreeMap::new(),
+            passed_gate_stops: BTreeMap::new(),
+            clock_shifts_ms: BTreeMap::new(),
             elapsed_ms: 0,
             repeated_ms: 0,
             overrun_ms: 0,
-            missed_ms: BTreeMap::new(),
-            shifts: Vec::new(),
+            pending_ageing_ms: BTreeMap::new(),
+            shift_statements: Vec::new(),
             aliases: Aliases::default(),
             coordinators: BTreeSet::new(),
             pooler: None,
@@ -175,14 +178,14 @@ impl Environment {
     /// Starts the bank, the observer and the links of a running arena, and logs `began`. Starts no replica.
     pub async fn in_arena(
         arena: Arc<Arena>,
-        plan: RunSpec,
+        spec: RunSpec,
         reservation: Reservation,
         adapters: BTreeMap<String, AdapterProgram>,
     ) -> Result<Environment, ActionError> {
         let recorder = Recorder::default();
         let state_watch = Arc::new(StateWatch::new(recorder.clone()));
         let traffic = Arc::new(Traffic::new(recorder.clone()));
-        let (id, setup) = (plan.id.clone(), plan.setup.clone());
+        let (id, setup) = (spec.id.clone(), spec.setup.clone());
 
         let (effect_sender, effects) = mpsc::unbounded_channel();
         let (observer, bank) = tokio::join!(
@@ -191,7 +194,7 @@ impl Environment {
         );
         let (observer, bank) = (Arc::new(observer.map_err(ActionError::lab)?), bank.map_err(ActionError::lab)?);
         let catalog = catalog::with_interval(setup.catalog(), setup.every_s);
-        recorder.note(began(&id, &plan, &setup, &catalog));
+        recorder.note(began_event(&id, &spec, &setup, &catalog));
         if let Some(time) = &setup.start_time {
             recorder.note(Kind::TimeSet { time_ms: parse_time(time).map_err(ActionError::lab)? });
         }
@@ -228,7 +231,7 @@ impl Environment {
             reservation,
             enforcer: Default::default(),
             traffic,
-            plan,
+            spec,
             state,
             log_writers,
         });
@@ -262,24 +265,24 @@ impl Environment {
     }
 
     /// Ends a fault as soon as `is_over` turns true. The waiting does not keep the run alive.
-    pub(super) fn end_fault_when(&self, what: Fault, mut is_over: watch::Receiver<bool>) {
+    pub(super) fn end_fault_when(&self, fault: Fault, mut is_over: watch::Receiver<bool>) {
         let parts = Arc::downgrade(&self.parts);
         tokio::spawn(async move {
             if is_over.wait_for(|is_over| *is_over).await.is_ok()
                 && let Some(parts) = parts.upgrade()
             {
-                parts.end_faults(|open| *open == what);
+                parts.end_faults(|active| *active == fault);
             }
         });
     }
 
     /// Returns a function that logs a fault without duration. It does not keep the run alive.
-    pub(super) fn instant_fault_logger(&self, what: Fault) -> impl FnOnce() + use<> {
+    pub(super) fn instant_fault_logger(&self, fault: Fault) -> impl FnOnce() + use<> {
         let parts = Arc::downgrade(&self.parts);
         move || {
             if let Some(parts) = parts.upgrade() {
-                parts.begin_fault(what.clone(), crate::clock::now_us(), None);
-                parts.end_faults(|open| *open == what);
+                parts.begin_fault(fault.clone(), crate::clock::now_us(), None);
+                parts.end_faults(|active| *active == fault);
             }
         }
     }
@@ -298,7 +301,7 @@ impl Environment {
         super::lab_failure::check(self);
         let closed_us = crate::clock::now_us();
         if self.stores.check_runs(Endpoint::Postgres).is_ok()
-            && let Err(error) = self.observer.flush_notices().await
+            && let Err(error) = self.observer.flush_notifications().await
         {
             tracing::warn!(%error, "the event log may be missing the run's last changes to Postgres rows");
             if self.arena.store(Endpoint::Postgres).is_none() {
@@ -323,7 +326,7 @@ impl EnvironmentParts {
 
     /// Whether the run is a live session rather than a scenario file.
     pub fn is_live(&self) -> bool {
-        self.plan.live
+        self.spec.live
     }
 
     /// Returns the name of the lock for `slot`, which depends on the lock strategy. Uses the strategy of `replica` if
@@ -358,7 +361,7 @@ impl EnvironmentParts {
 
     /// Whether an active fault targets this replica specifically.
     pub fn has_fault_on(&self, name: &str) -> bool {
-        self.state().faults.open().iter().any(|(_, open)| open.replica() == Some(name))
+        self.state().faults.active().iter().any(|(_, fault)| fault.replica() == Some(name))
     }
 
     /// Whether nothing keeps the replica's requests to these endpoints from being answered.
@@ -435,7 +438,7 @@ impl EnvironmentParts {
     pub async fn sync_clocks(&self, name: &str) -> Result<(), ActionError> {
         let (shift, elapsed_ms) = {
             let state = self.state();
-            (state.clocks.get(name).copied(), state.elapsed_ms)
+            (state.clock_shifts_ms.get(name).copied(), state.elapsed_ms)
         };
         if let Some(shift_ms) = shift {
             self.replicas.send_control(name, ControlMessage::Clock { shift_ms })?;
@@ -443,18 +446,18 @@ impl EnvironmentParts {
         if elapsed_ms > 0 {
             self.replicas.send_control(name, ControlMessage::Elapsed)?;
         }
-        let applied = self.state_watch.until(CLOCK_LIMIT, |run| {
+        let applied = self.state_watch.until(CLOCK_TIMEOUT, |run| {
             let Some(replica) =
                 run.replicas.get(name).filter(|replica| replica.runs() && replica.is_ready() && !run.is_blocked(name))
             else {
                 return Some(());
             };
-            let (shown_ms, moved_ms) = replica.clocks;
-            (shift.is_none_or(|shift_ms| shift_ms == shown_ms) && moved_ms == elapsed_ms).then_some(())
+            let has_wall_clock = shift.is_none_or(|shift_ms| shift_ms == replica.wall_clock_shift_ms);
+            (has_wall_clock && replica.lease_clock_shift_ms == elapsed_ms).then_some(())
         });
         applied.await.ok_or_else(|| {
             ActionError::Inconclusive(format!(
-                "replica {name} did not confirm the change of its clocks within {CLOCK_LIMIT:?}"
+                "replica {name} did not confirm the change of its clocks within {CLOCK_TIMEOUT:?}"
             ))
         })
     }
@@ -463,18 +466,18 @@ impl EnvironmentParts {
     pub fn new_segment(&self) -> (RunId, Arc<Log>) {
         let id = new_run_id();
         let mut state = self.state();
-        let mut first = vec![began(&id, &self.plan, &state.setup, &state.catalog)];
-        first.extend(self.replicas.alive().into_iter().map(|(name, pid, incarnation)| Kind::Process {
+        let mut first_events = vec![began_event(&id, &self.spec, &state.setup, &state.catalog)];
+        first_events.extend(self.replicas.alive().into_iter().map(|(name, pid, incarnation)| Kind::Process {
             state: if self.is_paused(&name) { ProcessState::Stopped } else { ProcessState::Started },
             process: ProcessName::Replica(name),
             pid,
             incarnation,
         }));
-        first.extend(self.stores.process_events());
-        let faults = state.faults.open().iter();
-        first.extend(faults.map(|(fault, what)| Kind::FaultBegan { fault: *fault, what: what.clone() }));
+        first_events.extend(self.stores.process_events());
+        let faults = state.faults.active().iter();
+        first_events.extend(faults.map(|(fault, what)| Kind::FaultBegan { fault: *fault, what: what.clone() }));
         state.id.clone_from(&id);
-        let log = self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first);
+        let log = self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first_events);
         for (name, _, incarnation) in self.replicas.alive() {
             if let Some(catalog) = self
                 .state_watch
@@ -493,16 +496,16 @@ impl EnvironmentParts {
     }
 }
 
-fn began(id: &str, plan: &RunSpec, setup: &Setup, catalog: &[Schedule]) -> Kind {
+fn began_event(id: &str, spec: &RunSpec, setup: &Setup, catalog: &[Schedule]) -> Kind {
     Kind::Began {
         run: id.to_owned(),
-        name: plan.name.clone(),
-        title: plan.title.clone(),
-        tag: plan.tag.clone(),
-        script: plan.script.clone(),
+        name: spec.name.clone(),
+        title: spec.title.clone(),
+        tag: spec.tag.clone(),
+        script: spec.script.clone(),
         wall_ms: chrono::Utc::now().timestamp_millis(),
         setup: Box::new(setup.clone()),
         catalog: catalog.to_vec(),
-        is_live: Some(plan.live),
+        is_live: Some(spec.live),
     }
 }

@@ -18,9 +18,9 @@ use crate::text::JsonError;
 pub const FORMAT: &str = "aegis-run/1";
 
 /// The highest event timestamp that an import accepts, in microseconds (more than a century).
-const MAX_US: u64 = 1 << 52;
+const MAX_TIMESTAMP_US: u64 = 1 << 52;
 /// The latest start time of an imported run, in Unix milliseconds: the end of the year 9999.
-const MAX_WALL_MS: i64 = 253_402_300_799_000;
+const MAX_START_TIME_MS: i64 = 253_402_300_799_000;
 
 /// The maximum number of events in an imported run. The lab's longest run, fifty waiters under Redlock, has about
 /// 70,000, and more if the waiters poll for longer.
@@ -28,7 +28,7 @@ const MAX_EVENTS: usize = 250_000;
 /// The maximum number of attempts in an imported run. Real runs stay below this limit.
 const MAX_ATTEMPTS: usize = 20_000;
 /// Longest allowed name or title, in characters.
-const MAX_TEXT: usize = 200;
+const MAX_TEXT_CHARS: usize = 200;
 
 /// The contents of an exported run file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -79,7 +79,10 @@ impl Export {
         if !export.events.last().is_some_and(|event| matches!(event.kind, Kind::Ended { .. })) {
             return Err(ImportError::Log("the last event is not `ended`"));
         }
-        if export.events.iter().any(|event| event.at_us > MAX_US || event.until_us.is_some_and(|us| us > MAX_US)) {
+        let is_out_of_range = |event: &Arc<Event>| {
+            event.at_us > MAX_TIMESTAMP_US || event.until_us.is_some_and(|us| us > MAX_TIMESTAMP_US)
+        };
+        if export.events.iter().any(is_out_of_range) {
             return Err(ImportError::Log("some event times are out of range"));
         }
         let replica = |event: &'_ Arc<Event>| event.replica().map(str::to_owned);
@@ -101,7 +104,7 @@ impl Export {
     /// Rejects logs that are too large to display or to check for violations.
     fn check_size(&self) -> Result<(), ImportError> {
         const TOO_LONG: ImportError = ImportError::Log("the run's name, its title or a replica's name is too long");
-        let is_long = |text: &String| text.chars().count() > MAX_TEXT;
+        let is_long = |text: &String| text.chars().count() > MAX_TEXT_CHARS;
         if self.events.len() > MAX_EVENTS {
             return Err(ImportError::Log("the log has more events than the lab supports"));
         }
@@ -135,7 +138,7 @@ impl Export {
         let Kind::Began { run, wall_ms, .. } = &mut first.kind else {
             return Err(ImportError::Log("the first event is not `began`"));
         };
-        if !(0..MAX_WALL_MS).contains(wall_ms) {
+        if !(0..MAX_START_TIME_MS).contains(wall_ms) {
             return Err(ImportError::Log("the run's start time is out of range"));
         }
         *run = id;
@@ -216,7 +219,7 @@ mod tests {
             change(&mut setup, &mut title);
             refusal(Kind::Began { run, name, title, tag, script, wall_ms, setup, catalog, is_live }, 1)
         };
-        assert!(with(|_, title| *title = "x".repeat(MAX_TEXT + 1)).unwrap().contains("too long"));
+        assert!(with(|_, title| *title = "x".repeat(MAX_TEXT_CHARS + 1)).unwrap().contains("too long"));
         let crowd = with(|setup, _| setup.replicas = (0..=Setup::MAX_REPLICAS).map(|n| format!("R{n}")).collect());
         assert!(crowd.unwrap().contains("more replicas"));
     }

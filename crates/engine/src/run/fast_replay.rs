@@ -17,8 +17,8 @@ use crate::protocol::control::ControlMessage;
 
 /// How often a replay tells a replica to end its job, which may not have begun yet.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// A step that begins a job does so within this time.
-const JOB_LIMIT: Duration = Duration::from_secs(20);
+/// How long to wait for a step to begin its job.
+const JOB_START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Takes an action without waiting for jobs, and in lockstep also without waiting for timeouts and delayed payments.
 pub(super) async fn step(env: &Environment, step: u32, action: &Action, fire_ms: i64) -> Result<(), ActionError> {
@@ -54,15 +54,23 @@ async fn end_jobs(env: &Environment, action: &Action) -> Result<Infallible, Acti
     std::future::pending().await
 }
 
-/// A job takes its time if a timer could fall into it, such as the end of the lease.
+/// Ends the replica's job as soon as it has begun, unless a timer, such as the end of the lease, is due during the job.
 async fn end_short_job(env: &Environment, name: &str) -> Result<(), ActionError> {
-    let short_job = |run: &RunState| {
-        let mut short = run.replicas.get(name)?.attempts.iter().filter(|(_, one)| one.long_wait_until_ms.is_none());
-        short.find_map(|(id, one)| Some((id.clone(), one.works_until_us?))).filter(|_| !run.is_blocked(name))
+    let find_short_job = |run: &RunState| {
+        if run.is_blocked(name) {
+            return None;
+        }
+        let attempts = run.replicas.get(name)?.attempts.iter();
+        let mut short_attempts = attempts.filter(|(_, attempt)| attempt.long_wait_until_ms.is_none());
+        short_attempts.find_map(|(id, attempt)| Some((id.clone(), attempt.works_until_us?)))
     };
-    let Some((attempt, until_us)) = env.state_watch.until(JOB_LIMIT, short_job).await else { return Ok(()) };
+    let Some((attempt, until_us)) = env.state_watch.until(JOB_START_TIMEOUT, find_short_job).await else {
+        return Ok(());
+    };
     env.replicas.flush(name).await;
-    if env.ms_to_timer(name).is_none_or(|ms| ms > until_us.saturating_sub(now_us()) / 1000) {
+    let job_ends_first =
+        env.ms_to_timer(name).is_none_or(|timer_ms| timer_ms > until_us.saturating_sub(now_us()) / 1000);
+    if job_ends_first {
         env.replicas.send_control(name, ControlMessage::EndWorkOf { attempt })?;
     }
     Ok(())

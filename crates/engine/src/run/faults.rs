@@ -5,34 +5,34 @@ use domain::event::Fault;
 /// The active faults, in the order in which they began.
 #[derive(Debug, Default)]
 pub struct ActiveFaults {
-    count: u32,
-    open: Vec<(u32, Fault)>,
+    last_number: u32,
+    active: Vec<(u32, Fault)>,
 }
 
 impl ActiveFaults {
     /// Adds an active fault and returns its number. Returns `None` if the same fault is already active.
-    pub fn begin(&mut self, what: &Fault) -> Option<u32> {
-        if self.open.iter().any(|(_, open)| open == what) {
+    pub fn begin(&mut self, fault: &Fault) -> Option<u32> {
+        if self.active.iter().any(|(_, other)| other == fault) {
             return None;
         }
-        self.count += 1;
-        self.open.push((self.count, what.clone()));
-        Some(self.count)
+        self.last_number += 1;
+        self.active.push((self.last_number, fault.clone()));
+        Some(self.last_number)
     }
 
     /// Ends the faults for which `matches` is true, and returns them with their numbers.
     pub fn end(&mut self, matches: impl Fn(&Fault) -> bool) -> Vec<(u32, Fault)> {
-        let (ended, open) = std::mem::take(&mut self.open).into_iter().partition(|(_, what)| matches(what));
-        self.open = open;
+        let (ended, active) = std::mem::take(&mut self.active).into_iter().partition(|(_, fault)| matches(fault));
+        self.active = active;
         ended
     }
 
     pub fn has_had_any(&self) -> bool {
-        self.count > 0
+        self.last_number > 0
     }
 
-    pub fn open(&self) -> &[(u32, Fault)] {
-        &self.open
+    pub fn active(&self) -> &[(u32, Fault)] {
+        &self.active
     }
 }
 
@@ -50,7 +50,7 @@ mod tests {
         assert_eq!(faults.begin(&clock(1)), Some(1));
         assert_eq!(faults.begin(&clock(1)), None);
         assert_eq!(faults.begin(&clock(2)), Some(2));
-        assert_eq!(faults.end(|what| *what == clock(1)), [(1, clock(1))]);
+        assert_eq!(faults.end(|fault| *fault == clock(1)), [(1, clock(1))]);
         assert_eq!(faults.begin(&clock(1)), Some(3), "numbers are never reused");
     }
 }

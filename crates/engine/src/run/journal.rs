@@ -60,19 +60,19 @@ impl Drop for Journal {
 
 /// Appends new events to the file until the log has ended.
 async fn append(mut file: fs::File, log: Arc<Log>) {
-    let mut written = 0;
+    let mut last_written_seq = 0;
     loop {
-        let ended = log.is_ended();
-        let events = log.after(written);
+        let has_ended = log.is_ended();
+        let events = log.after(last_written_seq);
         if let Some(last) = events.last() {
-            written = last.seq;
+            last_written_seq = last.seq;
             match tokio::task::spawn_blocking(move || file.write_all(&to_json_lines(&events)?).map(|()| file)).await {
                 Ok(Ok(returned)) => file = returned,
                 Ok(Err(error)) => return tracing::error!(%error, "a run's log cannot be written to disk"),
                 Err(_) => return,
             }
         }
-        if ended {
+        if has_ended {
             return;
         }
         sleep(FLUSH_INTERVAL).await;
@@ -97,13 +97,14 @@ pub struct InterruptedRun {
     pub events: Vec<Arc<Event>>,
     path: PathBuf,
     /// Whether `events` has every complete line of the file.
-    is_whole: bool,
+    is_fully_parsed: bool,
 }
 
 impl InterruptedRun {
     /// Deletes the file, or renames it if a part could not be read. Call this when the run is stored in the database.
     pub fn discard(self) {
-        let discarded = if self.is_whole { fs::remove_file(&self.path) } else { set_aside(&self.path) };
+        let discarded =
+            if self.is_fully_parsed { fs::remove_file(&self.path) } else { rename_as_unreadable(&self.path) };
         if let Err(error) = discarded {
             tracing::warn!(path = %self.path.display(), %error, "cannot delete a saved run's temporary log file");
         }
@@ -124,13 +125,13 @@ pub fn read_interrupted(folder: &Path) -> io::Result<Vec<InterruptedRun>> {
         }
         match parse_and_end(&fs::read(&path)?, &path) {
             Some(run) => found.push(run),
-            None => set_aside(&path)?,
+            None => rename_as_unreadable(&path)?,
         }
     }
     Ok(found)
 }
 
-fn set_aside(path: &Path) -> io::Result<()> {
+fn rename_as_unreadable(path: &Path) -> io::Result<()> {
     tracing::warn!(path = %path.display(), "cannot read the whole run in this file; renaming it to *.unreadable");
     fs::rename(path, path.with_extension("unreadable"))
 }
@@ -146,9 +147,9 @@ fn parse_and_end(text: &[u8], path: &Path) -> Option<InterruptedRun> {
             _ => break,
         }
     }
-    let is_whole = events.len() == lines.count();
+    let is_fully_parsed = events.len() == lines.count();
     end_copy(&mut events, EndReason::Interrupted);
-    (!events.is_empty()).then(|| InterruptedRun { owner: header.owner, events, path: path.to_owned(), is_whole })
+    (!events.is_empty()).then(|| InterruptedRun { owner: header.owner, events, path: path.to_owned(), is_fully_parsed })
 }
 
 #[cfg(test)]

@@ -14,11 +14,11 @@ use super::outsider;
 /// The TTL that is set to make a key expire immediately.
 const EXPIRE_NOW_MS: i64 = 1;
 /// How long Redis may take to remove an expired key.
-const REMOVAL_LIMIT: Duration = Duration::from_secs(2);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A Lua script that atomically shortens a key's TTL and returns the new TTL. Keys without a TTL are ignored. The new
 /// TTL is at least 1 ms, so that Redis reports the key as expired rather than deleted.
-const SHIFT: &str = "\
+const SHORTEN_TTL_SCRIPT: &str = "\
 local left = redis.call('PTTL', KEYS[1])
 if left < 0 then return false end
 left = math.max(left - ARGV[1], 1)
@@ -28,18 +28,18 @@ return left";
 /// Shortens the time to live of all keys by `ms`. A negative value extends it.
 pub async fn shift_expiries(env: &Environment, node: Endpoint, ms: i64) -> Result<(), ActionError> {
     let mut connection = outsider::connect(env, node).await?;
-    for key in all(env, &mut connection).await? {
-        let left: Option<i64> = redis::cmd("EVAL")
-            .arg(SHIFT)
+    for key in scan_run_keys(env, &mut connection).await? {
+        let new_ttl_ms: Option<i64> = redis::cmd("EVAL")
+            .arg(SHORTEN_TTL_SCRIPT)
             .arg(1)
             .arg(&key)
             .arg(ms)
             .query_async(&mut connection)
             .await
             .map_err(ActionError::lab)?;
-        if let Some(left) = left {
-            outsider::note(env, node, format!("PEXPIRE {key} {left}"), "1");
-            if left == EXPIRE_NOW_MS {
+        if let Some(new_ttl_ms) = new_ttl_ms {
+            outsider::note(env, node, format!("PEXPIRE {key} {new_ttl_ms}"), "1");
+            if new_ttl_ms == EXPIRE_NOW_MS {
                 wait_until_removed(&mut connection, &key).await?;
             }
         }
@@ -55,10 +55,10 @@ async fn wait_until_removed(connection: &mut MultiplexedConnection, key: &str) -
         }
         Ok::<(), redis::RedisError>(())
     };
-    match timeout(REMOVAL_LIMIT, gone).await {
+    match timeout(REMOVAL_TIMEOUT, gone).await {
         Ok(gone) => gone.map_err(ActionError::lab),
         Err(_) => Err(ActionError::Inconclusive(format!(
-            "Redis did not remove the expired key {key} within {REMOVAL_LIMIT:?}"
+            "Redis did not remove the expired key {key} within {REMOVAL_TIMEOUT:?}"
         ))),
     }
 }
@@ -71,7 +71,7 @@ pub async fn delete_all(env: &Environment, node: Endpoint) -> Result<(), ActionE
         outsider::note(env, node, "FLUSHALL", "OK");
         return Ok(());
     }
-    let keys = all(env, &mut connection).await?;
+    let keys = scan_run_keys(env, &mut connection).await?;
     if !keys.is_empty() {
         let text = format!("DEL {}", keys.join(" "));
         let deleted: i64 = redis::cmd("DEL").arg(keys).query_async(&mut connection).await.map_err(ActionError::lab)?;
@@ -80,7 +80,7 @@ pub async fn delete_all(env: &Environment, node: Endpoint) -> Result<(), ActionE
     Ok(())
 }
 
-async fn all(env: &Environment, connection: &mut MultiplexedConnection) -> Result<Vec<String>, ActionError> {
+async fn scan_run_keys(env: &Environment, connection: &mut MultiplexedConnection) -> Result<Vec<String>, ActionError> {
     let (mut keys, mut cursor) = (Vec::new(), 0_u64);
     loop {
         let mut scan = redis::cmd("SCAN");

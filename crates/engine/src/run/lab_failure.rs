@@ -11,8 +11,7 @@ use super::environment::Environment;
 use super::log::Recorder;
 use crate::disk;
 
-/// How often a run looks at the disk.
-const INTERVAL: Duration = Duration::from_millis(200);
+const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn note(recorder: &Recorder, text: String) {
     recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Lab, text } });
@@ -25,12 +24,12 @@ pub fn find<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<&'a str> 
 
 /// Checks the run until it has ended, without keeping it alive.
 pub(super) fn watch(env: &Environment) {
-    let mut of_bank = env.bank.failures();
-    let find_run = env.downgrade();
+    let mut bank_failures = env.bank.failures();
+    let find_environment = env.downgrade();
     tokio::spawn(async move {
         // The channel closes with the bank.
-        while !matches!(timeout(INTERVAL, of_bank.changed()).await, Ok(Err(_))) {
-            let Some(env) = find_run() else { return };
+        while !matches!(timeout(DISK_CHECK_INTERVAL, bank_failures.changed()).await, Ok(Err(_))) {
+            let Some(env) = find_environment() else { return };
             check(&env);
         }
     });
@@ -42,10 +41,10 @@ pub(super) fn check(env: &Environment) {
     if has_failed {
         return;
     }
-    let of_bank = env.bank.failures().borrow().clone().filter(|_| !has_disturbed_postgres);
-    let of_bank =
-        of_bank.map(|error| disk::explained(format!("{error}, although no fault was injected"), env.arena.folder()));
-    if let Some(text) = disk::full(env.arena.folder()).or(of_bank) {
+    let bank_error = env.bank.failures().borrow().clone().filter(|_| !has_disturbed_postgres);
+    let bank_failure = bank_error
+        .map(|error| disk::with_low_space_hint(format!("{error}, although no fault was injected"), env.arena.folder()));
+    if let Some(text) = disk::full_disk_message(env.arena.folder()).or(bank_failure) {
         note(&env.recorder, text);
     }
 }

@@ -32,20 +32,23 @@ pub fn end_copy(events: &mut Vec<Arc<Event>>, why: EndReason) {
 pub struct Log {
     events: Mutex<Vec<Arc<Event>>>,
     /// The number of the newest event. Readers wait for it to change.
-    newest: watch::Sender<u64>,
+    newest_seq: watch::Sender<u64>,
 }
 
 impl Default for Log {
     fn default() -> Self {
-        Log { events: Mutex::default(), newest: watch::Sender::new(0) }
+        Log { events: Mutex::default(), newest_seq: watch::Sender::new(0) }
     }
 }
 
 impl Log {
     /// The log of a stored or imported run. Events must be numbered from 1, in order.
     pub fn from_events(events: Vec<Event>) -> Log {
-        let newest = events.len() as u64;
-        Log { events: Mutex::new(events.into_iter().map(Arc::new).collect()), newest: watch::Sender::new(newest) }
+        let newest_seq = events.len() as u64;
+        Log {
+            events: Mutex::new(events.into_iter().map(Arc::new).collect()),
+            newest_seq: watch::Sender::new(newest_seq),
+        }
     }
 
     /// All events with a number above `seq`.
@@ -62,13 +65,13 @@ impl Log {
 
     /// The number of the newest event, 0 if there is none.
     pub fn newest(&self) -> u64 {
-        *self.newest.borrow()
+        *self.newest_seq.borrow()
     }
 
     /// Returns a receiver that is notified of new events. Subscribe *before* calling [`Log::after`], or you may miss an
     /// event that arrives between the two calls.
     pub fn changed(&self) -> watch::Receiver<u64> {
-        self.newest.subscribe()
+        self.newest_seq.subscribe()
     }
 
     pub fn is_ended(&self) -> bool {
@@ -84,7 +87,7 @@ impl Log {
         let seq = events.len() as u64 + 1;
         events.push(Arc::new(Event { seq, at_us, until_us, source, kind }));
         // Notify readers while holding the mutex, so that they see the sequence numbers in order.
-        self.newest.send_replace(seq);
+        self.newest_seq.send_replace(seq);
         Some(seq)
     }
 }
@@ -124,17 +127,17 @@ impl Recorder {
         std::mem::take(&mut *self.log.lock())
     }
 
-    /// Appends this log to `kept`, with `undone` in the place of `began`, and goes on writing there.
-    pub fn take_over(&self, kept: Arc<Log>) {
+    /// Appends this log to `earlier_log`, with `undone` in the place of `began`, and goes on writing there.
+    pub fn take_over(&self, earlier_log: Arc<Log>) {
         let mut log = self.log.lock();
         for event in log.after(0) {
             let kind = match event.kind.clone() {
                 Kind::Began { wall_ms, setup, catalog, .. } => Kind::Undone { wall_ms, setup, catalog },
                 kind => kind,
             };
-            kept.push(event.at_us, event.until_us, event.source.clone(), kind);
+            earlier_log.push(event.at_us, event.until_us, event.source.clone(), kind);
         }
-        *log = kept;
+        *log = earlier_log;
     }
 
     /// Ends the current log segment with the event `last`, and starts a new segment with the events in `first`.

@@ -19,11 +19,11 @@ use crate::bank::SettledPayment;
 use crate::link::ForwardedMessage;
 
 /// How long an ending run waits for pending network messages and payments to be logged.
-const LOG_LIMIT: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct LogWriters {
     /// Cancelled when the run ends. The tasks then drain their channels and stop.
-    ending: CancellationToken,
+    shutdown: CancellationToken,
     tasks: TaskTracker,
 }
 
@@ -35,36 +35,36 @@ impl LogWriters {
         traffic: &Arc<Traffic>,
         observer: &Arc<Observer>,
     ) -> LogWriters {
-        let (ending, tasks) = (CancellationToken::new(), TaskTracker::new());
-        tasks.spawn(forward(messages, ending.clone(), {
+        let (shutdown, tasks) = (CancellationToken::new(), TaskTracker::new());
+        tasks.spawn(forward(messages, shutdown.clone(), {
             let (traffic, observer) = (traffic.clone(), observer.clone());
-            let mut replies = AdapterReplies::default();
+            let mut replies = LatestAdapterReplies::default();
             move |message| record_message(&traffic, &observer, &mut replies, message)
         }));
-        tasks.spawn(forward(effects, ending.clone(), {
+        tasks.spawn(forward(effects, shutdown.clone(), {
             let recorder = recorder.clone();
             move |effect| record_effect(&recorder, effect)
         }));
         tasks.spawn({
-            let (traffic, ending) = (traffic.clone(), ending.clone());
-            async move { ending.run_until_cancelled(traffic.run()).await.unwrap_or_default() }
+            let (traffic, shutdown) = (traffic.clone(), shutdown.clone());
+            async move { shutdown.run_until_cancelled(traffic.run()).await.unwrap_or_default() }
         });
-        LogWriters { ending, tasks }
+        LogWriters { shutdown, tasks }
     }
 
-    /// Stops the writer tasks, and waits up to `LOG_LIMIT` for them to log their pending events.
+    /// Stops the writer tasks, and waits up to `FLUSH_TIMEOUT` for them to log their pending events.
     pub(super) async fn finish(&self) {
-        self.ending.cancel();
+        self.shutdown.cancel();
         self.tasks.close();
-        if timeout(LOG_LIMIT, self.tasks.wait()).await.is_err() {
+        if timeout(FLUSH_TIMEOUT, self.tasks.wait()).await.is_err() {
             tracing::warn!("timed out writing the event log; the run's last events may be missing");
         }
     }
 }
 
-/// Passes every item from `items` to `record`. Once `ending` is cancelled, drains the channel and returns.
-async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationToken, mut record: impl FnMut(T)) {
-    while let Some(Some(item)) = ending.run_until_cancelled(items.recv()).await {
+/// Passes every item from `items` to `record`. Once `shutdown` is cancelled, drains the channel and returns.
+async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, shutdown: CancellationToken, mut record: impl FnMut(T)) {
+    while let Some(Some(item)) = shutdown.run_until_cancelled(items.recv()).await {
         record(item);
     }
     while let Ok(item) = items.try_recv() {
@@ -75,25 +75,30 @@ async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationT
 /// The latest reply on each link of an adapter. A library that polls gets the same reply many times a second, and to
 /// read all locks after each would cost more than the poll. If a key did change, Redis notifies the observer.
 #[derive(Default)]
-struct AdapterReplies(BTreeMap<(String, Endpoint), String>);
+struct LatestAdapterReplies(BTreeMap<(String, Endpoint), String>);
 
-impl AdapterReplies {
-    fn repeats(&mut self, reply: &ForwardedMessage) -> bool {
+impl LatestAdapterReplies {
+    fn is_repeated_reply(&mut self, reply: &ForwardedMessage) -> bool {
         let Some(decoded) = &reply.decoded else { return false };
-        let before = self.0.insert((reply.replica.clone(), reply.endpoint), decoded.text.clone());
-        before.as_ref() == Some(&decoded.text)
+        let previous = self.0.insert((reply.replica.clone(), reply.endpoint), decoded.text.clone());
+        previous.as_ref() == Some(&decoded.text)
     }
 }
 
 /// Logs a message that a link has forwarded, unless it is replication traffic. After a store's reply, asks the
 /// observer to read the locks again, because the command may have changed them.
-fn record_message(traffic: &Traffic, observer: &Observer, replies: &mut AdapterReplies, passed: ForwardedMessage) {
-    if passed.endpoint.primary().is_some() {
+fn record_message(
+    traffic: &Traffic,
+    observer: &Observer,
+    replies: &mut LatestAdapterReplies,
+    message: ForwardedMessage,
+) {
+    if message.endpoint.primary().is_some() {
         return;
     }
-    let is_store = passed.endpoint != Endpoint::Bank;
-    let may_have_changed = is_store && passed.direction == Direction::Reply && !replies.repeats(&passed);
-    traffic.record_passed(passed);
+    let is_store = message.endpoint != Endpoint::Bank;
+    let may_have_changed = is_store && message.direction == Direction::Reply && !replies.is_repeated_reply(&message);
+    traffic.record_forwarded(message);
     if may_have_changed {
         observer.request_read();
     }

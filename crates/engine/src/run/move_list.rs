@@ -15,18 +15,18 @@ use super::state::RunState;
 const MAX_MOVES: usize = 200;
 /// The longest time that one step of a file can have. No lease or job lasts nearly as long.
 pub(super) const MAX_TIME_MS: u64 = 86_400_000;
-/// Inexact time is worth a warning once it adds up to this fraction of the lease.
-const WARNING_FRACTION: u64 = 10;
+/// The learner is warned once the time that cannot be replayed exactly adds up to the lease divided by this number.
+const LEASE_DIVISOR_FOR_WARNING: u64 = 10;
 
 /// The learner's actions since the run began or was last reset.
 #[derive(Clone, Debug)]
 pub struct MoveList {
     /// The set-up before the learner's first action.
-    pub from: Setup,
+    pub initial_setup: Setup,
     /// The learner's actions, oldest first.
     pub moves: Vec<ListedMove>,
     /// How many of the first actions set the scene, and cannot be undone.
-    pub opening: usize,
+    pub opening_len: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -115,11 +115,11 @@ impl RunPosition {
     pub fn of(run: &RunState) -> RunPosition {
         let idle = run.replicas.iter().filter(|(_, replica)| replica.is_ready() && replica.is_idle());
         let replicas = idle.map(|(name, replica)| {
-            let waits = replica.attempts.values().map(|one| {
-                let gates = one.at.iter().map(|(gate, _)| gate.clone()).collect();
-                (gates, one.progress.outcome())
+            let positions = replica.attempts.values().map(|attempt| {
+                let gates = attempt.gate_stops.iter().map(|(gate, _)| gate.clone()).collect();
+                (gates, attempt.progress.outcome())
             });
-            (name.clone(), waits.collect())
+            (name.clone(), positions.collect())
         });
         let lock = run.latest_lock.as_ref().and_then(|lock| run.locks.get(lock));
         RunPosition {
@@ -137,25 +137,25 @@ impl RunPosition {
 
     /// The replicas that, in state `now`, are not yet stopped at their recorded gates.
     pub fn lagging<'a>(&'a self, now: &'a RunPosition) -> impl Iterator<Item = &'a str> {
-        let lagging = self.replicas.iter().filter(|(name, waits)| now.replicas.get(*name) != Some(waits));
+        let lagging = self.replicas.iter().filter(|(name, positions)| now.replicas.get(*name) != Some(positions));
         lagging.map(|(name, _)| name.as_str())
     }
 }
 
 impl MoveList {
-    pub fn new(from: Setup) -> MoveList {
-        MoveList { from, moves: Vec::new(), opening: 0 }
+    pub fn new(initial_setup: Setup) -> MoveList {
+        MoveList { initial_setup, moves: Vec::new(), opening_len: 0 }
     }
 
     /// Adds time that has passed, to the previous time if no move lies between them.
     pub(super) fn add_time(&mut self, mut ms: u64, until_ms: u64, mut inexact: Option<InexactReason>) {
         if let Some(ListedMove {
-            action: Action::PassTime { ms: more_ms },
-            condition: StartCondition::Passed { inexact: before, .. },
-        }) = self.moves[self.opening..].last()
+            action: Action::PassTime { ms: previous_ms },
+            condition: StartCondition::Passed { inexact: previous_reason, .. },
+        }) = self.moves[self.opening_len..].last()
         {
-            ms += more_ms;
-            inexact = inexact.or(*before);
+            ms += previous_ms;
+            inexact = inexact.or(*previous_reason);
             self.moves.pop();
         }
         let action = Action::PassTime { ms: ms.min(MAX_TIME_MS) };
@@ -165,13 +165,13 @@ impl MoveList {
     /// Why a replay may differ from what the learner saw.
     pub fn inexact(&self) -> Option<InexactReason> {
         let mut total_ms = 0;
-        let mut lease_ms = self.from.lease_ms;
+        let mut lease_ms = self.initial_setup.lease_ms;
         for listed_move in &self.moves {
             match (&listed_move.action, &listed_move.condition) {
                 (Action::Set(change), _) => lease_ms = change.lease_ms.unwrap_or(lease_ms),
                 (Action::PassTime { ms }, StartCondition::Passed { inexact: Some(why), .. }) => {
                     total_ms += ms;
-                    if total_ms >= lease_ms / WARNING_FRACTION {
+                    if total_ms >= lease_ms / LEASE_DIVISOR_FOR_WARNING {
                         return Some(*why);
                     }
                 }
@@ -182,18 +182,19 @@ impl MoveList {
     }
 
     pub fn undoable(&self) -> usize {
-        self.moves[self.opening..].iter().filter(|listed_move| listed_move.is_move()).count()
+        self.moves[self.opening_len..].iter().filter(|listed_move| listed_move.is_move()).count()
     }
 
-    /// The move that is `count` moves back, and all that came before it.
-    pub fn before(&self, count: usize) -> Option<(&ListedMove, &[ListedMove])> {
-        let mut moves = (self.opening..self.moves.len()).filter(|at| self.moves[*at].is_move());
-        self.moves[..=moves.nth_back(count.checked_sub(1)?)?].split_last()
+    /// Returns the move that is `count` moves back, and all entries before that move.
+    pub fn split_before_undo(&self, count: usize) -> Option<(&ListedMove, &[ListedMove])> {
+        let mut move_indices = (self.opening_len..self.moves.len()).filter(|index| self.moves[*index].is_move());
+        let index = move_indices.nth_back(count.checked_sub(1)?)?;
+        self.moves[..=index].split_last()
     }
 
     /// Builds a relative URL that replays the learner's moves.
     pub fn address(&self) -> String {
-        let setup = scenario(self.from.clone(), Vec::new()).to_toml();
+        let setup = scenario(self.initial_setup.clone(), Vec::new()).to_toml();
         let setup = setup.split_once("[setup]\n").map_or("", |(_, setup)| setup).trim_end();
         let moves: Vec<String> = self.moves.iter().map(|listed_move| short_form(&listed_move.action)).collect();
         let mut query = form_urlencoded::Serializer::new(String::new());
@@ -205,7 +206,7 @@ impl MoveList {
 pub enum AddressError {
     #[error("The URL must list 1 to {MAX_MOVES} moves to replay, but it lists {0}.")]
     MoveCount(usize),
-    #[error("{}", list(.0))]
+    #[error("{}", describe_problems(.0))]
     Invalid(Vec<FileProblem>),
     #[error("Moves can only be replayed by hand: set `gated = true` and `cron = false`.")]
     NotByHand,
@@ -213,7 +214,7 @@ pub enum AddressError {
     TooManyReplicas,
 }
 
-fn list(problems: &[FileProblem]) -> String {
+fn describe_problems(problems: &[FileProblem]) -> String {
     let texts = problems.iter().map(|problem| format!("{} (allowed: {})", problem.what, problem.allowed));
     texts.collect::<Vec<_>>().join("; ")
 }
@@ -221,13 +222,13 @@ fn list(problems: &[FileProblem]) -> String {
 /// Parses the set-up and the moves of a URL made by [`MoveList::address`], and validates them like a scenario file.
 pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), AddressError> {
     let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
-    let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
+    let entries: Vec<&str> = moves.split(';').map(str::trim).filter(|entry| !entry.is_empty()).collect();
     // Each move may be followed by a time.
-    if words.is_empty() || words.len() > 2 * MAX_MOVES {
-        return Err(AddressError::MoveCount(words.len()));
+    if entries.is_empty() || entries.len() > 2 * MAX_MOVES {
+        return Err(AddressError::MoveCount(entries.len()));
     }
-    for word in words {
-        text.push_str(&format!("\n[[step]]\n{}\n", long_form(word)));
+    for entry in entries {
+        text.push_str(&format!("\n[[step]]\n{}\n", expand_to_toml_step(entry)));
     }
     let scenario = Scenario::parse(&text).map_err(AddressError::Invalid)?;
     let count = scenario.steps.iter().filter(|step| !step.action.is_time()).count();
@@ -243,13 +244,14 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), A
     Ok((scenario.setup, scenario.steps.into_iter().map(|step| step.action).collect()))
 }
 
-fn long_form(word: &str) -> String {
-    if word.chars().all(char::is_alphanumeric) {
-        return format!("advance = {{ replica = \"{word}\" }}");
+/// Converts a move from a URL to a step in TOML. This is the inverse of [`short_form`].
+fn expand_to_toml_step(entry: &str) -> String {
+    if entry.chars().all(char::is_alphanumeric) {
+        return format!("advance = {{ replica = \"{entry}\" }}");
     }
-    match word.strip_suffix(" ms").map(str::parse::<u64>) {
+    match entry.strip_suffix(" ms").map(str::parse::<u64>) {
         Some(Ok(ms)) => format!("pass_time = {{ ms = {ms} }}"),
-        _ => word.to_owned(),
+        _ => entry.to_owned(),
     }
 }
 
@@ -291,8 +293,12 @@ mod tests {
         from.lease_ms = 600_000;
         let fire = Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
         let actions = [fire, step("A"), step("B"), Action::Pause(vec!["A".to_owned()]), Action::Elapse { ms: 600_000 }];
-        let address =
-            MoveList { opening: 0, from: from.clone(), moves: actions.clone().map(ListedMove::now).into() }.address();
+        let address = MoveList {
+            opening_len: 0,
+            initial_setup: from.clone(),
+            moves: actions.clone().map(ListedMove::now).into(),
+        }
+        .address();
         let query: BTreeMap<_, _> =
             form_urlencoded::parse(address.strip_prefix("/lab/moves?").unwrap().as_bytes()).collect();
         let [setup, moves] = ["setup", "do"].map(|name| &query[name]);

@@ -19,25 +19,26 @@ use crate::starts::StartPriority;
 
 impl Environment {
     /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
-    pub async fn open(lab: &Lab, mut plan: RunSpec, reservation: Reservation) -> Result<Environment, ActionError> {
+    pub async fn open(lab: &Lab, mut spec: RunSpec, reservation: Reservation) -> Result<Environment, ActionError> {
         let own_locks = crate::own::all(lab);
-        plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
-        super::adapters::check(&plan.setup)?;
-        let priority = match RunKind::of(plan.tag.as_deref()) {
+        spec.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
+        super::adapters::check(&spec.setup)?;
+        let priority = match RunKind::of(spec.tag.as_deref()) {
             Some(RunKind::Matrix | RunKind::Race) => StartPriority::Background,
-            Some(RunKind::Homework) if !plan.live => StartPriority::Grading,
+            Some(RunKind::Homework) if !spec.live => StartPriority::Grading,
             Some(RunKind::Lesson | RunKind::Homework | RunKind::Search) | None => StartPriority::Interactive,
         };
-        let _turn = lab.starts.acquire(priority).await;
-        let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
+        let _start_permit = lab.starts.acquire(priority).await;
+        let arena = lab.arena_with_nodes(&spec.setup.node, redis_nodes::used_by(&spec.setup));
         let arena = Arc::new(Box::pin(arena).await.map_err(ActionError::arena)?);
-        check_observable(&arena, &plan.setup)?;
+        check_observable(&arena, &spec.setup)?;
         let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
-        Box::pin(Environment::in_arena(arena, plan, reservation, programs)).await?.started().await
+        Box::pin(Environment::in_arena(arena, spec, reservation, programs)).await?.start_or_end().await
     }
 
-    pub(super) async fn started(self) -> Result<Environment, ActionError> {
-        match Box::pin(self.start_processes(&self.plan.setup)).await {
+    /// Starts the run's remaining stores and its replicas. Ends the run if that fails.
+    pub(super) async fn start_or_end(self) -> Result<Environment, ActionError> {
+        match Box::pin(self.start_processes(&self.spec.setup)).await {
             Ok(()) => Ok(self),
             Err(error) => {
                 self.end(EndReason::LabFailed).await;
@@ -54,11 +55,11 @@ impl Environment {
         reservation: Reservation,
     ) -> Result<Environment, ActionError> {
         let id = self.state().id.clone();
-        Environment::open(lab, RunSpec { id, setup, ..self.plan.clone() }, reservation).await
+        Environment::open(lab, RunSpec { id, setup, ..self.spec.clone() }, reservation).await
     }
 
     async fn start_processes(&self, setup: &Setup) -> Result<(), ActionError> {
-        for node in &self.plan.pairs {
+        for node in &self.spec.replicated_nodes {
             redis_pair::ensure_started(self, *node).await?;
         }
         start_for(self, setup).await?;
@@ -83,16 +84,16 @@ pub(super) async fn start_for(env: &Environment, setup: &Setup) -> Result<(), Ac
 
 /// Returns the Redis node that needs a standby, or `None` if no strategy in `setup` waits for replication.
 fn replicated_node(setup: &Setup) -> Option<u8> {
-    let own = setup.replica.values().filter_map(|own| own.strategy.as_ref());
-    let wants = |name: &StrategyName| name.variant.as_deref() == Some(strategy::WAITS_FOR_REPLICA);
-    own.chain([&setup.strategy]).any(wants).then_some(1)
+    let replica_strategies = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
+    let waits_for_replication = |name: &StrategyName| name.variant.as_deref() == Some(strategy::WAITS_FOR_REPLICA);
+    replica_strategies.chain([&setup.strategy]).any(waits_for_replication).then_some(1)
 }
 
 /// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
 /// would miss lock changes and the verdict would be wrong.
 pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActionError> {
-    let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
-    let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
+    let replica_strategies = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
+    let mut infos = replica_strategies.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
     let uses_redis = infos.any(|info| info.uses.iter().any(|endpoint| matches!(endpoint, Endpoint::Redis(_))));
     match arena.why_unobservable() {
         Some(why) if uses_redis => Err(ActionError::BadValue(why.to_owned())),

@@ -58,20 +58,20 @@ pub async fn redis(env: &Environment, to: Endpoint, words: &[&str]) -> Result<Va
     let answer = command(words)?.query_async(&mut connection).await;
     match answer {
         Ok(answer) => {
-            let answer = json(answer);
+            let answer = reply_to_json(answer);
             note(env, to, text, answer.to_string());
             Ok(answer)
         }
         Err(error) => {
             note(env, to, text.clone(), error.to_string());
-            Err(refused(&text, &error))
+            Err(classify_error(&text, &error))
         }
     }
 }
 
 /// Classifies a Redis error. A timeout or connection error makes the run inconclusive. Any other error means that the
 /// command is invalid.
-pub fn refused(command: &str, error: &redis::RedisError) -> ActionError {
+pub fn classify_error(command: &str, error: &redis::RedisError) -> ActionError {
     let text = format!("{command:?}: {error}");
     let is_temporary = error.is_timeout() || error.is_io_error() || error.is_connection_dropped();
     if is_temporary { ActionError::Inconclusive(text) } else { ActionError::BadValue(text) }
@@ -88,7 +88,7 @@ pub fn command(words: &[&str]) -> Result<redis::Cmd, ActionError> {
 }
 
 /// Splits a command into words. A word with spaces needs quotes: `'...'` or `"..."`.
-pub fn words(text: &str) -> Result<Vec<String>, ActionError> {
+pub fn split_words(text: &str) -> Result<Vec<String>, ActionError> {
     let mut words = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
@@ -104,15 +104,15 @@ pub fn words(text: &str) -> Result<Vec<String>, ActionError> {
     Ok(words)
 }
 
-pub fn json(answer: redis::Value) -> Value {
+pub fn reply_to_json(answer: redis::Value) -> Value {
     match answer {
         redis::Value::Nil => Value::Null,
         redis::Value::Int(n) => n.into(),
-        redis::Value::Boolean(is) => is.into(),
+        redis::Value::Boolean(value) => value.into(),
         redis::Value::Okay => "OK".into(),
         redis::Value::SimpleString(text) => text.into(),
         redis::Value::BulkString(bytes) => String::from_utf8_lossy(&bytes).into(),
-        redis::Value::Array(all) | redis::Value::Set(all) => all.into_iter().map(json).collect(),
+        redis::Value::Array(items) | redis::Value::Set(items) => items.into_iter().map(reply_to_json).collect(),
         other => format!("{other:?}").into(),
     }
 }
@@ -123,8 +123,8 @@ mod tests {
 
     #[test]
     fn quotes_keep_spaces_in_a_word() {
-        assert_eq!(words("SET  k 'a b' \"\" PX 5").unwrap(), ["SET", "k", "a b", "", "PX", "5"]);
-        assert!(words("SET k 'a").is_err());
-        assert!(words("  ").unwrap().is_empty());
+        assert_eq!(split_words("SET  k 'a b' \"\" PX 5").unwrap(), ["SET", "k", "a b", "", "PX", "5"]);
+        assert!(split_words("SET k 'a").is_err());
+        assert!(split_words("  ").unwrap().is_empty());
     }
 }

@@ -25,14 +25,16 @@ pub const MAX_WAIT_MS: u64 = 30_000;
 const MAX_REPEATED_EVENTS: u64 = 3000;
 /// A shorter time between two moves is added to the next one.
 const MIN_RECORDED_MS: u64 = 100;
-/// How far a replay stays from the moment at which something has run out, unless the lease is too short for that.
-const MARGIN_MS: u64 = 1000;
+/// The extra time that a replay lets pass after a lease or a timeout has run out, so that it has surely run out again.
+/// For a short lease, the margin is at most the lease divided by `MARGINS_PER_LEASE`.
+const EXPIRY_MARGIN_MS: u64 = 1000;
 const MARGINS_PER_LEASE: u64 = 20;
-/// How long a replica may take to answer an action. One that a lock or a fault holds up gets no reply.
-const REPLY_LIMIT: Duration = Duration::from_millis(500);
+/// How long a replica may take to answer an action. A replica that a lock or a fault holds up gets no reply.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// A replay fails if the replicas need this much longer to reach a recorded state than they had the first time.
-const LIMIT: Duration = Duration::from_secs(5);
+const REACH_POSITION_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Performs moves in a run, and records them in a list together with the time between them.
 pub struct Player {
     pub move_list: MoveList,
     /// The number under which the latest action was logged.
@@ -48,9 +50,9 @@ pub struct Player {
 
 impl Player {
     /// The steps are numbered from after `step`.
-    pub fn new(env: &Environment, from: Setup, step: u32) -> Player {
+    pub fn new(env: &Environment, initial_setup: Setup, step: u32) -> Player {
         Player {
-            move_list: MoveList::new(from),
+            move_list: MoveList::new(initial_setup),
             step,
             origin_ms: env.real_ms().cast_signed(),
             recorded_ms: 0,
@@ -135,12 +137,12 @@ impl Player {
         moves: &[ListedMove],
         end: &StartCondition,
     ) -> Result<Player, ActionError> {
-        let mut player = Player::new(env, self.move_list.from.clone(), self.step);
+        let mut player = Player::new(env, self.move_list.initial_setup.clone(), self.step);
         for listed_move in moves {
             player.play(env, listed_move.clone()).await?;
         }
         player.wait_for(env, end).await?;
-        player.move_list.opening = self.move_list.opening;
+        player.move_list.opening_len = self.move_list.opening_len;
         Ok(player)
     }
 
@@ -152,7 +154,7 @@ impl Player {
             }
             StartCondition::Passed { until_ms, .. } => self.pass_time_until(env, *until_ms).await?,
             StartCondition::Replies | StartCondition::Time if !env.is_in_lockstep() => {
-                env.state_watch.until(REPLY_LIMIT, |run| run.has_all_replies().then_some(())).await;
+                env.state_watch.until(REPLY_TIMEOUT, |run| run.has_all_replies().then_some(())).await;
             }
             StartCondition::Now | StartCondition::Replies | StartCondition::Time => {}
         }
@@ -182,7 +184,7 @@ impl Player {
         }
         let log = env.recorder.log();
         let latest_us = log.after(log.newest().saturating_sub(1)).last().map_or(0, |event| event.at_us);
-        let margin_ms = MARGIN_MS.min(env.state().setup.lease_ms / MARGINS_PER_LEASE);
+        let margin_ms = EXPIRY_MARGIN_MS.min(env.state().setup.lease_ms / MARGINS_PER_LEASE);
         margin_ms.saturating_sub(now_us().saturating_sub(latest_us) / 1000)
     }
 
@@ -201,7 +203,7 @@ impl Player {
 
     fn add_time(&mut self, env: &Environment, ms: u64) {
         let is_too_busy = env.recorder.log().newest().saturating_sub(self.recorded_seq) > MAX_REPEATED_EVENTS;
-        let inexact = pass_time::why_inexact(env).or(is_too_busy.then_some(InexactReason::TooBusy));
+        let inexact = pass_time::inexact_reason(env).or(is_too_busy.then_some(InexactReason::TooBusy));
         self.mark_all_recorded(env);
         self.move_list.add_time(ms, self.recorded_ms, inexact);
     }
@@ -214,20 +216,24 @@ impl Player {
     }
 }
 
-async fn wait_for_position(env: &Environment, before: &RunPosition) -> Result<(), ActionError> {
-    let until = Instant::now() + LIMIT;
-    let is_reached = |run: &RunState| before.is_reached(&RunPosition::of(run)).then_some(());
+async fn wait_for_position(env: &Environment, expected: &RunPosition) -> Result<(), ActionError> {
+    let deadline = Instant::now() + REACH_POSITION_TIMEOUT;
+    let is_reached = |run: &RunState| expected.is_reached(&RunPosition::of(run)).then_some(());
     while env.state_watch.until(POLL_INTERVAL, is_reached).await.is_none() {
-        let now = env.state_watch.read(RunPosition::of);
-        let behind: Vec<&str> = before.lagging(&now).collect();
-        if Instant::now() >= until {
-            let lagging = if behind.is_empty() { "the lock or the bank".to_owned() } else { behind.join(", ") };
+        let current = env.state_watch.read(RunPosition::of);
+        let lagging_replicas: Vec<&str> = expected.lagging(&current).collect();
+        if Instant::now() >= deadline {
+            let lagging = if lagging_replicas.is_empty() {
+                "the lock or the bank".to_owned()
+            } else {
+                lagging_replicas.join(", ")
+            };
             return Err(ActionError::Inconclusive(format!(
                 "when the earlier moves were made again, {lagging} ended up in another state"
             )));
         }
         // In the original run, their jobs had finished by now.
-        behind.iter().try_for_each(|name| env.replicas.send_control(name, ControlMessage::EndWork))?;
+        lagging_replicas.iter().try_for_each(|name| env.replicas.send_control(name, ControlMessage::EndWork))?;
     }
     Ok(())
 }

@@ -1,4 +1,8 @@
 //! Checks the expectation `promises` of a scenario. The rules are in the crate `lock-rules`.
+//!
+//! A *promise* is a guarantee that a user's lock should give, such as that a dead holder's lock is freed. A *breach* is
+//! a place in the log where the lock broke a promise. A promise is *undecided* if the run can neither confirm nor
+//! refute it.
 
 use domain::event::Event;
 use domain::promise::Promise;
@@ -13,10 +17,10 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<ExpectationRe
     let transcript = Transcript::of(events);
     let verdict = judge::scenario(&transcript);
     let warning = warning::all(&transcript).into_iter().next();
-    let check = |promise: &Promise| {
-        let broken = verdict.breaches.iter().filter(|breach| breach.symptom.promise() == *promise);
-        let breach = broken.min_by_key(|breach| !breach.is_conclusive());
-        let doubt = match breach {
+    let check_promise = |promise: &Promise| {
+        let breaches = verdict.breaches.iter().filter(|breach| breach.symptom.promise() == *promise);
+        let breach = breaches.min_by_key(|breach| !breach.is_conclusive());
+        let why_undecided = match breach {
             Some(breach) if !breach.is_conclusive() => Some("the machine was too slow for this run"),
             None if transcript.is_cut_short => Some("a step that the rules do not know, such as a fault of the store"),
             None if !transcript.has_calls() => Some("no `call` step"),
@@ -35,8 +39,8 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<ExpectationRe
         ExpectationResult {
             what: format!("promise {}", promise.name()),
             expected: "kept".to_owned(),
-            observed: match (doubt, breach) {
-                (Some(doubt), _) => doubt.to_owned(),
+            observed: match (why_undecided, breach) {
+                (Some(why_undecided), _) => why_undecided.to_owned(),
                 (None, Some(breach)) => format!("that {}", breach.consequence()),
                 (None, None) => match &warning {
                     // A warning belongs to no promise, so it is shown once, with the last.
@@ -44,10 +48,10 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<ExpectationRe
                     _ => "kept".to_owned(),
                 },
             },
-            holds: breach.is_none() && doubt.is_none(),
-            undecided: doubt.is_some(),
+            holds: breach.is_none() && why_undecided.is_none(),
+            undecided: why_undecided.is_some(),
             first_event: breach.map(|breach| breach.seq),
         }
     };
-    promises.iter().map(check).collect()
+    promises.iter().map(check_promise).collect()
 }

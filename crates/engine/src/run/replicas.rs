@@ -33,16 +33,16 @@ use crate::stores::log_tail;
 use crate::warden::{Exit, Process};
 
 /// How long a replica may take to report that it is ready.
-const READY_LIMIT: Duration = Duration::from_secs(30);
-/// Replaces `READY_LIMIT` for user-supplied locks. Their adapter processes are slow to start when fifty replicas share
-/// a small machine.
-const READY_LIMIT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+/// Replaces `READY_TIMEOUT` for user-supplied locks. Their adapter processes are slow to start when fifty replicas
+/// share a small machine.
+const READY_TIMEOUT_WITH_ADAPTERS: Duration = Duration::from_secs(120);
 /// How long a replica may take to shut down before it is killed.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait for in-flight network messages after a replica has exited.
-const DELIVERY_LIMIT: Duration = Duration::from_secs(2);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for draining a replica's standard output after it has exited.
-const DRAIN_LIMIT: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct Replicas {
     arena: Arc<Arena>,
@@ -65,16 +65,17 @@ struct ReplicaHandle {
     process: Process,
     control: mpsc::UnboundedSender<ControlMessage>,
     /// Set before a deliberate kill or shutdown, so that the exit is not reported as a crash.
-    ending: Arc<AtomicBool>,
+    is_exit_expected: Arc<AtomicBool>,
     /// Becomes true when the process is gone and all its output is in the log.
-    over: watch::Receiver<bool>,
+    has_ended: watch::Receiver<bool>,
     flushes: watch::Sender<FlushState>,
 }
 
+/// A flush asks the replica to handle everything that has reached it, and then to report when its next timer is due.
 #[derive(Default)]
 struct FlushState {
     /// How many `ControlMessage::Flush` the replica has yet to answer.
-    open: u32,
+    unanswered: u32,
     /// The time in its latest answer, or 0 if it has acted since, and may have set any timer.
     next_timer_ms: Option<u64>,
 }
@@ -112,27 +113,27 @@ impl Replicas {
             adapters: Box::new(self.adapters(name)?),
         };
         control.send(hello).map_err(ActionError::lab)?;
-        tokio::spawn(write_controls(spawned.stdin, messages));
-        let (ended, over) = watch::channel(false);
-        let ending = Arc::new(AtomicBool::new(false));
+        tokio::spawn(write_control_messages(spawned.stdin, messages));
+        let (ended_sender, has_ended) = watch::channel(false);
+        let is_exit_expected = Arc::new(AtomicBool::new(false));
         let flushes = watch::Sender::new(FlushState::default());
-        let listener = OutputReader {
+        let output_reader = OutputReader {
             flushes: flushes.clone(),
             name: name.to_owned(),
             incarnation,
-            log: self.arena.folder().join(format!("{name}.{incarnation}.log")),
+            stderr_log: self.arena.folder().join(format!("{name}.{incarnation}.log")),
             process: spawned.process.clone(),
-            ending: ending.clone(),
+            is_exit_expected: is_exit_expected.clone(),
             recorder: self.recorder.clone(),
             traffic: self.traffic.clone(),
         };
         tokio::spawn(async move {
-            listener.listen(spawned.stdout).await;
-            ended.send_replace(true);
+            output_reader.listen(spawned.stdout).await;
+            ended_sender.send_replace(true);
         });
         self.handles.lock().insert(
             name.to_owned(),
-            ReplicaHandle { incarnation, process: spawned.process, control, ending, over, flushes },
+            ReplicaHandle { incarnation, process: spawned.process, control, is_exit_expected, has_ended, flushes },
         );
         let can_be_ready = self.state_watch.read(|run| self.stores.can_be_ready(run, name));
         if can_be_ready { self.wait_ready(name).await } else { Ok(()) }
@@ -159,7 +160,7 @@ impl Replicas {
             let replica = run.replicas.get(name)?;
             (replica.is_ready() || replica.process == Some(ProcessState::Gone)).then_some(replica.is_ready())
         };
-        let limit = if self.programs.is_empty() { READY_LIMIT } else { READY_LIMIT_WITH_ADAPTERS };
+        let limit = if self.programs.is_empty() { READY_TIMEOUT } else { READY_TIMEOUT_WITH_ADAPTERS };
         let ready = tokio::select! {
             ready = self.state_watch.until(limit, check) => ready,
             why = self.stores.wait_for_crash() => return Err(ActionError::Lab(why)),
@@ -180,11 +181,11 @@ impl Replicas {
             let names = running.filter(|(name, _)| self.stores.can_be_ready(run, name));
             names.map(|(name, _)| name.clone()).collect::<Vec<_>>()
         };
-        if self.state_watch.until(READY_LIMIT, |run| unready(run).is_empty().then_some(())).await.is_some() {
+        if self.state_watch.until(READY_TIMEOUT, |run| unready(run).is_empty().then_some(())).await.is_some() {
             return Ok(());
         }
         let names = self.state_watch.read(unready).join(", ");
-        Err(ActionError::Inconclusive(format!("{names} did not apply the new set-up within {READY_LIMIT:?}")))
+        Err(ActionError::Inconclusive(format!("{names} did not apply the new set-up within {READY_TIMEOUT:?}")))
     }
 
     /// Whether the replica exited because it rejected its set-up. If so, the replica has already logged the reason.
@@ -202,22 +203,23 @@ impl Replicas {
     /// cannot answer.
     pub(super) async fn flush(&self, name: &str) {
         let Ok(handle) = self.handle(name) else { return };
-        let is_deaf = |run: &RunState| (run.is_blocked(name) || !run.replicas.get(name)?.runs()).then_some(());
-        if self.state_watch.read(is_deaf).is_some() {
+        let cannot_answer = |run: &RunState| (run.is_blocked(name) || !run.replicas.get(name)?.runs()).then_some(());
+        if self.state_watch.read(cannot_answer).is_some() {
             return;
         }
-        handle.flushes.send_modify(|flushes| flushes.open += 1);
+        handle.flushes.send_modify(|flushes| flushes.unanswered += 1);
         _ = handle.control.send(ControlMessage::Flush);
         let mut flushes = handle.flushes.subscribe();
         tokio::select! {
-            _ = flushes.wait_for(|flushes| flushes.open == 0) => {}
-            _ = self.state_watch.until(READY_LIMIT, is_deaf) => {}
+            _ = flushes.wait_for(|flushes| flushes.unanswered == 0) => {}
+            _ = self.state_watch.until(READY_TIMEOUT, cannot_answer) => {}
         }
     }
 
     /// When the replica's next timer is due on its lease clock, as of the latest flush. `None` while it cannot act.
     pub(super) fn next_timer_ms(&self, name: &str) -> Option<u64> {
-        let can_act = |run: &RunState| run.replicas.get(name).is_some_and(|one| one.runs()) && !run.is_blocked(name);
+        let can_act =
+            |run: &RunState| run.replicas.get(name).is_some_and(|replica| replica.runs()) && !run.is_blocked(name);
         if !self.state_watch.read(can_act) {
             return None;
         }
@@ -236,11 +238,17 @@ impl Replicas {
     /// requested, and when it was confirmed.
     pub async fn pause(&self, name: &str) -> Result<(u64, u64), ActionError> {
         let handle = self.handle(name)?;
-        let asked_us = clock::now_us();
+        let requested_us = clock::now_us();
         handle.process.stop().await.map_err(ActionError::lab)?;
-        let seen_us = clock::now_us();
-        self.record(name, &handle.process, handle.incarnation, ProcessState::Stopped, (asked_us, Some(seen_us)));
-        Ok((asked_us, seen_us))
+        let confirmed_us = clock::now_us();
+        self.record(
+            name,
+            &handle.process,
+            handle.incarnation,
+            ProcessState::Stopped,
+            (requested_us, Some(confirmed_us)),
+        );
+        Ok((requested_us, confirmed_us))
     }
 
     pub async fn resume(&self, name: &str) -> Result<(), ActionError> {
@@ -253,8 +261,8 @@ impl Replicas {
     /// Kills a replica and waits until all its output is in the log. Returns the time at which the kill was requested.
     pub async fn kill(&self, name: &str) -> Result<u64, ActionError> {
         let handle = self.handle(name)?;
-        handle.ending.store(true, Ordering::Release);
-        let asked_us = clock::now_us();
+        handle.is_exit_expected.store(true, Ordering::Release);
+        let requested_us = clock::now_us();
         if !self.programs.is_empty() {
             // Stop the replica and its adapters before killing them. Otherwise an adapter would see its standard input
             // close, and could release its lock.
@@ -262,18 +270,20 @@ impl Replicas {
         }
         handle.process.kill().await.map_err(ActionError::lab)?;
         self.wait_drained(name, handle).await?;
-        Ok(asked_us)
+        Ok(requested_us)
     }
 
     /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its links.
     pub async fn remove(&self, name: &str) -> Result<(), ActionError> {
         let handle = self.handle(name)?;
-        handle.ending.store(true, Ordering::Release);
-        let mut over = handle.over.clone();
-        let notified = handle.control.send(ControlMessage::Shutdown).is_ok();
-        let paused = self.state_watch.read(|run| run.replicas.get(name).is_some_and(|r| r.is_paused()));
-        let ended = notified && !paused && timeout(SHUTDOWN_LIMIT, over.wait_for(|over| *over)).await.is_ok();
-        if !ended && handle.process.exit().is_none() {
+        handle.is_exit_expected.store(true, Ordering::Release);
+        let mut has_ended = handle.has_ended.clone();
+        let was_notified = handle.control.send(ControlMessage::Shutdown).is_ok();
+        let is_paused = self.state_watch.read(|run| run.replicas.get(name).is_some_and(|replica| replica.is_paused()));
+        let ended_in_time = was_notified
+            && !is_paused
+            && timeout(SHUTDOWN_TIMEOUT, has_ended.wait_for(|has_ended| *has_ended)).await.is_ok();
+        if !ended_in_time && handle.process.exit().is_none() {
             handle.process.kill().await.map_err(ActionError::lab)?;
         }
         self.wait_drained(name, handle).await?;
@@ -286,16 +296,16 @@ impl Replicas {
     /// Tells a replica to finish its attempts and exit. Returns whether it has exited within `grace`.
     pub async fn drain(&self, name: &str, grace: Duration) -> Result<bool, ActionError> {
         let mut handle = self.handle(name)?;
-        handle.ending.store(true, Ordering::Release);
+        handle.is_exit_expected.store(true, Ordering::Release);
         self.send_control(name, ControlMessage::Drain)?;
-        let has_ended = timeout(grace, handle.over.wait_for(|over| *over)).await.is_ok();
-        Ok(has_ended || handle.process.exit().is_some())
+        let ended_in_time = timeout(grace, handle.has_ended.wait_for(|has_ended| *has_ended)).await.is_ok();
+        Ok(ended_in_time || handle.process.exit().is_some())
     }
 
     /// Waits until the in-flight messages of exited replicas are delivered, except those that a network fault blocks.
     async fn wait_delivered(&self, names: &[String]) {
         let all = names.iter().map(|name| self.links.wait_until_delivered(name));
-        if timeout(DELIVERY_LIMIT, join_all(all)).await.is_err() {
+        if timeout(DELIVERY_TIMEOUT, join_all(all)).await.is_err() {
             tracing::info!("timed out waiting for the last messages of replicas that have exited");
         }
     }
@@ -314,7 +324,7 @@ impl Replicas {
     pub async fn end(&self) {
         let all: Vec<_> = self.handles.lock().iter().map(|(name, handle)| (name.clone(), handle.clone())).collect();
         for (name, handle) in all {
-            handle.ending.store(true, Ordering::Release);
+            handle.is_exit_expected.store(true, Ordering::Release);
             if handle.process.exit().is_none()
                 && let Err(error) = handle.process.kill().await
             {
@@ -340,9 +350,11 @@ impl Replicas {
     }
 
     async fn wait_drained(&self, name: &str, mut handle: ReplicaHandle) -> Result<(), ActionError> {
-        match timeout(DRAIN_LIMIT, handle.over.wait_for(|over| *over)).await {
+        match timeout(DRAIN_TIMEOUT, handle.has_ended.wait_for(|has_ended| *has_ended)).await {
             Ok(Ok(_)) => Ok(()),
-            _ => Err(ActionError::Lab(format!("could not read the remaining output of {name} within {DRAIN_LIMIT:?}"))),
+            _ => {
+                Err(ActionError::Lab(format!("could not read the remaining output of {name} within {DRAIN_TIMEOUT:?}")))
+            }
         }
     }
 
@@ -364,7 +376,7 @@ impl Replicas {
 }
 
 /// Writes control messages to a replica's standard input until the replica exits or is removed.
-async fn write_controls(mut input: pipe::Sender, mut messages: mpsc::UnboundedReceiver<ControlMessage>) {
+async fn write_control_messages(mut input: pipe::Sender, mut messages: mpsc::UnboundedReceiver<ControlMessage>) {
     while let Some(control) = messages.recv().await {
         let mut line = match serde_json::to_vec(&control) {
             Ok(line) => line,
@@ -386,9 +398,9 @@ struct OutputReader {
     name: String,
     incarnation: u32,
     /// What the process writes to its standard error. The file is removed with the run.
-    log: PathBuf,
+    stderr_log: PathBuf,
     process: Process,
-    ending: Arc<AtomicBool>,
+    is_exit_expected: Arc<AtomicBool>,
     recorder: Recorder,
     traffic: Arc<Traffic>,
 }
@@ -402,9 +414,9 @@ impl OutputReader {
         };
         let ((exit, gone_us), ()) = tokio::join!(gone, self.read(output));
         // Exit status `EXIT_REFUSED` is not a crash: the replica rejected its set-up and has already logged why.
-        if !self.ending.load(Ordering::Acquire) && exit != Exit::Status(i32::from(EXIT_REFUSED)) {
+        if !self.is_exit_expected.load(Ordering::Acquire) && exit != Exit::Status(i32::from(EXIT_REFUSED)) {
             let text = format!("replica {} crashed ({exit}), although no fault was injected", self.name);
-            self.record_problem(match log_tail(&self.log).as_str() {
+            self.record_problem(match log_tail(&self.stderr_log).as_str() {
                 "" => text,
                 tail => format!("{text}. The end of its log:\n{tail}"),
             });
@@ -422,10 +434,11 @@ impl OutputReader {
         loop {
             text.clear();
             match output.read_until(b'\n', &mut text).await {
+                // A line with only digits, or an empty line, is the answer to a flush.
                 Ok(_) if text.strip_suffix(b"\n").is_some_and(|line| line.iter().all(u8::is_ascii_digit)) => {
                     let next_timer_ms = String::from_utf8_lossy(&text).trim().parse().ok();
                     self.flushes.send_modify(|flushes| {
-                        *flushes = FlushState { open: flushes.open.saturating_sub(1), next_timer_ms }
+                        *flushes = FlushState { unanswered: flushes.unanswered.saturating_sub(1), next_timer_ms }
                     });
                     continue;
                 }

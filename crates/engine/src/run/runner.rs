@@ -91,7 +91,7 @@ pub async fn run_paced(
     cancel: &CancellationToken,
     starts: Option<&Semaphore>,
 ) -> Finished {
-    let starting = match starts {
+    let start_permit = match starts {
         Some(starts) => starts.acquire().await.ok(),
         None => None,
     };
@@ -99,10 +99,10 @@ pub async fn run_paced(
         Ok(env) => env,
         Err(outcome) => return not_started(scenario, outcome),
     };
-    drop(starting);
+    drop(start_permit);
     let played = cancel.run_until_cancelled(play(&env, scenario)).await;
     let interrupted = played.is_none();
-    let (stopped, failed_asserts) = played.unwrap_or_default();
+    let (abort_error, failed_asserts) = played.unwrap_or_default();
     if !interrupted {
         super::adapters::log_open_requests(&env);
     }
@@ -110,16 +110,16 @@ pub async fn run_paced(
     if interrupted || (scenario.timed && scenario.setup.is_in_lockstep()) {
         env.recorder.note(Kind::BrokenOff { cause: None });
     }
-    env.end(if interrupted { EndReason::Interrupted } else { end_reason(stopped.as_ref()) }).await;
+    env.end(if interrupted { EndReason::Interrupted } else { end_reason(abort_error.as_ref()) }).await;
     let events = env.recorder.log().after(0);
     let verdict = judged(&events);
-    let plain: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
+    let owned_events: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
     let mut checks = failed_asserts;
-    checks.extend(scenario.expect.check(&verdict, &plain));
-    checks.extend(super::promises::check(&scenario.expect.promises, &plain));
+    checks.extend(scenario.expect.check(&verdict, &owned_events));
+    checks.extend(super::promises::check(&scenario.expect.promises, &owned_events));
     let outcome = match interrupted {
         true => RunOutcome::Interrupted,
-        false => outcome(stopped, &events, &checks),
+        false => outcome(abort_error, &events, &checks),
     };
     Finished { scenario: scenario.clone(), outcome, verdict, checks, events }
 }
@@ -139,32 +139,32 @@ pub async fn open(
         let text = "a homework scenario needs the homework runner; run it with `aegis run FILE`";
         return Err(RunOutcome::BadScenario(text.to_owned()));
     }
-    if let Some(error) = unknown_zone(scenario) {
+    if let Some(error) = unknown_time_zone_error(scenario) {
         return Err(RunOutcome::BadScenario(error));
     }
-    if let Err(error) = check_minimum(scenario) {
+    if let Err(error) = check_lock_at_least(scenario) {
         return Err(RunOutcome::NotApplicable(error.with_remedy()));
     }
     if let Err(error) = connections::check_size(&scenario.setup) {
         return Err(RunOutcome::BadScenario(error.to_string()));
     }
-    let plan = RunSpec {
+    let spec = RunSpec {
         id: new_run_id(),
         name: scenario.name.clone(),
         title: scenario.title.clone(),
         tag,
         script: script_hash(scenario),
         setup: scenario.setup.clone(),
-        pairs: nodes_with_replica(scenario),
+        replicated_nodes: nodes_with_replica(scenario),
         live: false,
     };
     let reservation = lab.new_reservation();
-    match cancel.run_until_cancelled(reservation.grow_to(connections::of_scenario(scenario))).await {
+    match cancel.run_until_cancelled(reservation.grow_to(connections::demand_of_scenario(scenario))).await {
         Some(Ok(())) => {}
         Some(Err(error)) => return Err(RunOutcome::LabFailed(error.to_string())),
         None => return Err(RunOutcome::Interrupted),
     }
-    Environment::open(lab, plan, reservation).await.map_err(|error| match error {
+    Environment::open(lab, spec, reservation).await.map_err(|error| match error {
         ActionError::NotApplicable(_) => RunOutcome::NotApplicable(error.to_string()),
         ActionError::NoOwnLock(_) => RunOutcome::BadScenario(error.to_string()),
         _ => RunOutcome::LabFailed(error.to_string()),
@@ -172,9 +172,9 @@ pub async fn open(
 }
 
 /// Returns an error message if a replica has an unknown time zone. Postgres would refuse that replica's connections.
-fn unknown_zone(scenario: &Scenario) -> Option<String> {
-    scenario.setup.replica.iter().find_map(|(name, own)| {
-        let zone = own.time_zone.as_ref()?;
+fn unknown_time_zone_error(scenario: &Scenario) -> Option<String> {
+    scenario.setup.replica.iter().find_map(|(name, overrides)| {
+        let zone = overrides.time_zone.as_ref()?;
         zone.parse::<Tz>()
             .is_err()
             .then(|| format!("replica {name}: unknown time zone {zone:?}; use a name such as `Europe/Berlin`"))
@@ -183,7 +183,7 @@ fn unknown_zone(scenario: &Scenario) -> Option<String> {
 
 /// Checks `lock_at_least_ms` at every step. The parser has done that too, but the command line and the matrix replace
 /// the strategy afterwards.
-fn check_minimum(scenario: &Scenario) -> Result<(), MinimumError> {
+fn check_lock_at_least(scenario: &Scenario) -> Result<(), MinimumError> {
     let mut setup = scenario.setup.clone();
     setup.check_minimum()?;
     for step in &scenario.steps {
@@ -197,11 +197,11 @@ fn check_minimum(scenario: &Scenario) -> Result<(), MinimumError> {
 
 /// The Redis nodes that need a Redis replica, because the scenario has a failover or a fault on the replication link.
 fn nodes_with_replica(scenario: &Scenario) -> BTreeSet<u8> {
-    let of = |action: &Action| match action {
+    let nodes_of_action = |action: &Action| match action {
         Action::Failover(Endpoint::Redis(node)) => vec![*node],
         _ => action.links().map_or_else(Vec::new, |links| links.pairs().collect()),
     };
-    scenario.steps.iter().flat_map(|step| of(&step.action)).collect()
+    scenario.steps.iter().flat_map(|step| nodes_of_action(&step.action)).collect()
 }
 
 /// Executes all steps and waits for the run to end. Returns the error that aborted the run, if any, and the failed
@@ -244,19 +244,19 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActionError>, V
     }
 }
 
-fn end_reason(stopped: Option<&ActionError>) -> EndReason {
-    match stopped {
+fn end_reason(abort_error: Option<&ActionError>) -> EndReason {
+    match abort_error {
         None => EndReason::Done,
         Some(ActionError::Lab(_) | ActionError::StoreCrashed { .. }) => EndReason::LabFailed,
         Some(_) => EndReason::Inconclusive,
     }
 }
 
-fn outcome(stopped: Option<ActionError>, events: &[Arc<Event>], checks: &[ExpectationResult]) -> RunOutcome {
+fn outcome(abort_error: Option<ActionError>, events: &[Arc<Event>], checks: &[ExpectationResult]) -> RunOutcome {
     let failed = checks.iter().any(|check| !check.holds && !check.undecided);
     let undecided = checks.iter().find(|check| check.undecided);
-    let lab = super::lab_failure::find(events.iter().map(Arc::as_ref)).map(str::to_owned);
-    match (lab, stopped) {
+    let lab_failure = super::lab_failure::find(events.iter().map(Arc::as_ref)).map(str::to_owned);
+    match (lab_failure, abort_error) {
         (Some(text), _) => RunOutcome::LabFailed(text),
         (None, Some(ActionError::Lab(text))) => RunOutcome::LabFailed(text),
         (None, Some(ActionError::Inconclusive(text) | ActionError::GateUnreachable(text))) => {

@@ -45,11 +45,11 @@ pub fn of_log(events: &[Arc<Event>]) -> Scenario {
         scenario.timed = false;
         homework_steps(events)
     } else {
-        let mut in_time: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
-        in_time.sort_by(|one, other| one.order().cmp(&other.order()));
+        let mut sorted_events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
+        sorted_events.sort_by(|one, other| one.order().cmp(&other.order()));
         let skipped = steps_without_effect(events);
-        let start = start_after_reset(&in_time, &skipped, &mut scenario.setup);
-        without_impossible(replay::steps(&in_time[start..], &scenario.setup, &skipped), &scenario.setup)
+        let start = start_after_reset(&sorted_events, &skipped, &mut scenario.setup);
+        without_impossible(replay::steps(&sorted_events[start..], &scenario.setup, &skipped), &scenario.setup)
     };
     scenario.steps = steps.into_iter().map(|action| Step { span: 0..0, action }).collect();
     scenario
@@ -65,7 +65,7 @@ fn without_impossible(actions: Vec<Action>, setup: &Setup) -> Vec<Action> {
         let parts = if is_possible(&action) {
             vec![action]
         } else {
-            link_by_link(&action).into_iter().filter(is_possible).collect()
+            split_by_link(&action).into_iter().filter(is_possible).collect()
         };
         for part in parts {
             if let Action::Set(change) = &part {
@@ -79,8 +79,8 @@ fn without_impossible(actions: Vec<Action>, setup: &Setup) -> Vec<Action> {
 }
 
 /// Splits an action that ends a fault on several links, of which only some may have it.
-fn link_by_link(action: &Action) -> Vec<Action> {
-    let single = |(from, to): (String, Endpoint)| {
+fn split_by_link(action: &Action) -> Vec<Action> {
+    let for_single_link = |(from, to): (String, Endpoint)| {
         let links =
             LinkSet { replica: if to.primary().is_some() { Vec::new() } else { vec![from] }, endpoint: vec![to] };
         match *action {
@@ -89,18 +89,18 @@ fn link_by_link(action: &Action) -> Vec<Action> {
             _ => None,
         }
     };
-    action.links().into_iter().flat_map(LinkSet::each).filter_map(single).collect()
+    action.links().into_iter().flat_map(LinkSet::each).filter_map(for_single_link).collect()
 }
 
 /// Finds where a replay can start: after the last reset, because that empties the stores. Returns the index of
 /// that event, or 0. Also updates `setup` to its value at that point.
 fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Setup) -> usize {
     let is_reset = |event: &&Event| matches!(&event.kind, Kind::StepBegan { step, action: Action::Reset } if !skipped.contains(step));
-    let Some(reset) = events.iter().rposition(is_reset) else { return 0 };
+    let Some(reset_index) = events.iter().rposition(is_reset) else { return 0 };
     let mut replicas = setup.replicas.clone();
-    for event in &events[..reset] {
+    for event in &events[..reset_index] {
         match &event.kind {
-            Kind::Set { setup: now, .. } => *setup = Setup { cron: false, ..(**now).clone() },
+            Kind::Set { setup: new_setup, .. } => *setup = Setup { cron: false, ..(**new_setup).clone() },
             Kind::StepBegan { step, action: Action::Schedule(update) } if !skipped.contains(step) => {
                 setup.change_catalog(&update.changes).unwrap_or_default();
             }
@@ -116,21 +116,21 @@ fn start_after_reset(events: &[&Event], skipped: &BTreeSet<u32>, setup: &mut Set
         }
     }
     setup.replicas = replicas;
-    reset + 1
+    reset_index + 1
 }
 
 /// Returns the numbers of the steps that a replay omits: refused actions, waits that timed out, and the lab's internal
 /// steps, which all have number 0.
 fn steps_without_effect(events: &[Arc<Event>]) -> BTreeSet<u32> {
     let mut skipped = BTreeSet::from([0]);
-    let mut waiting = BTreeSet::new();
+    let mut wait_steps = BTreeSet::new();
     for event in events {
         match &event.kind {
             Kind::StepBegan { step, action: Action::Wait(_) | Action::TerminateBackend(_) } => {
-                waiting.insert(*step);
+                wait_steps.insert(*step);
             }
             Kind::StepEnded { step, problem: Some(problem) }
-                if matches!(problem.whose, Blame::Yours | Blame::Nobody) || waiting.contains(step) =>
+                if matches!(problem.whose, Blame::Yours | Blame::Nobody) || wait_steps.contains(step) =>
             {
                 skipped.insert(*step);
             }
@@ -158,17 +158,18 @@ fn homework(events: &[Arc<Event>]) -> Option<Homework> {
     if !Homework::EXERCISES.contains(&name) {
         return None;
     }
-    let mut runs_the_answer = false;
+    let mut is_running_submission = false;
     // Sorting by command name restores the original order of the submission's scripts.
     let mut scripts = BTreeMap::new();
     for event in events {
         match &event.kind {
             Kind::StepBegan { action: Action::Session(fields), .. } => {
-                let does = fields.get("do").and_then(|does| does.as_str());
-                runs_the_answer = !fields.contains_key("own") && matches!(does, Some("submit" | "send" | "answer"));
+                let operation = fields.get("do").and_then(|operation| operation.as_str());
+                is_running_submission =
+                    !fields.contains_key("own") && matches!(operation, Some("submit" | "send" | "answer"));
             }
-            Kind::StepBegan { .. } => runs_the_answer = false,
-            Kind::Sent { command, .. } if runs_the_answer => {
+            Kind::StepBegan { .. } => is_running_submission = false,
+            Kind::Sent { command, .. } if is_running_submission => {
                 scripts.insert(command.name.as_str(), command.text.as_str());
             }
             _ => {}

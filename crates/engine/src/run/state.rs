@@ -4,6 +4,9 @@
 //!
 //! [`RunState`] applies events in arrival order, and keeps only processes and active attempts. It also numbers each
 //! stop at a gate, and remembers the work duration that was configured when each slot fired.
+//!
+//! A *slot* is one firing of a schedule, and an *attempt* is one replica's try to run the job for a slot. A *gate* is a
+//! point at which an attempt stops until the lab lets it pass.
 
 mod adapters;
 mod callers;
@@ -39,7 +42,7 @@ pub struct RunState {
     /// Maps each lock token (the value that identifies a holder in the store) to the attempt that uses it.
     pub owners: HashMap<Token, AttemptId>,
     /// When each attempt first asked etcd or ZooKeeper to release its lock or leave the wait queue, in microseconds.
-    pub resigned_us: HashMap<AttemptId, u64>,
+    pub release_sent_us: HashMap<AttemptId, u64>,
     /// The process state of each store. Shared stores have no entry.
     pub stores: BTreeMap<Endpoint, ProcessState>,
     /// Where the current strategy keeps its locks.
@@ -62,7 +65,7 @@ pub struct RunState {
     is_live: bool,
     /// The number of gate stops so far. Gives each stop a unique id, because an attempt may stop at the same
     /// gate twice.
-    gates: u64,
+    gate_stop_count: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -72,30 +75,32 @@ pub struct ReplicaState {
     pub process: Option<ProcessState>,
     /// How many `ready` events are still expected from the replica. It sends one after starting, and one after each
     /// change of the set-up or the schedules.
-    unready: u32,
+    pending_ready_events: u32,
     /// The replica's connections, keyed by store and connection name. Includes lost connections that will be reopened.
     pub sessions: BTreeMap<(Endpoint, String), SessionState>,
-    /// The offsets of the replica's wall clock and of its monotonic lease clock, as last reported, in milliseconds.
-    pub clocks: (i64, u64),
+    /// The offset of the replica's wall clock, as last reported.
+    pub wall_clock_shift_ms: i64,
+    /// The offset of the replica's monotonic lease clock, as last reported.
+    pub lease_clock_shift_ms: u64,
     /// The cron schedules that the replica's timers use. Empty until the replica has read them.
     pub catalog: Vec<Schedule>,
     /// The simulated time that a `time` action set, as last confirmed by the replica.
     pub time_ms: Option<i64>,
     /// The slots that a `fire` action sent to the replica, and for which it has not started an attempt yet.
-    pub fired: Vec<Fired>,
+    pub pending_slots: Vec<PendingSlot>,
     /// The replica's lock attempts that are unfinished, or are stopped at the final gate `done`.
     pub attempts: BTreeMap<AttemptId, AttemptState>,
     /// The latest attempt that finished.
-    pub ended: Option<(AttemptId, Outcome)>,
+    pub last_finished: Option<(AttemptId, Outcome)>,
     /// The slots that the replica plans to retry, each with whether it has been marked as done since.
     pub retries: BTreeMap<Slot, bool>,
     /// The commands that have neither been answered nor timed out.
     pub commands: BTreeMap<(LockName, CommandId), OpenCommand>,
     /// How many commands got no answer, and the last of them, unless an answer has come since.
-    pub unanswered: u32,
+    pub unanswered_count: u32,
     last_unanswered: Option<CommandName>,
     /// The commands that a link holds back, or has just let go, and to which the store has not replied.
-    pub held_back: BTreeSet<(Endpoint, CommandId)>,
+    pub held_commands: BTreeSet<(Endpoint, CommandId)>,
 }
 
 #[derive(Clone, Debug)]
@@ -110,7 +115,7 @@ pub struct OpenCommand {
 
 /// A slot that a `fire` action sent to a replica.
 #[derive(Clone, Debug)]
-pub struct Fired {
+pub struct PendingSlot {
     slot: Slot,
     /// The work duration that was configured when the slot fired, in microseconds.
     work_us: u64,
@@ -119,7 +124,7 @@ pub struct Fired {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionState {
     /// The number of open connections with this name. There can be two while the set-up changes.
-    pub open: u32,
+    pub open_count: u32,
     /// When the newest connection with this name was opened, in microseconds.
     pub opened_us: u64,
 }
@@ -129,7 +134,7 @@ pub struct AttemptState {
     pub progress: Attempt,
     /// The gates at which the attempt is stopped, oldest first, each with the stop's id. There can be two,
     /// because lease renewal runs concurrently and has its own gate.
-    pub at: VecDeque<(Gate, u64)>,
+    pub gate_stops: VecDeque<(Gate, u64)>,
     /// How long the attempt's work takes, in microseconds.
     work_us: u64,
     /// When the job is due to finish, as an event timestamp in microseconds. `None` if the job is not running.
@@ -139,7 +144,7 @@ pub struct AttemptState {
     /// Whether the strategy waits to ask for the lock again.
     pub is_waiting: bool,
     /// How many commands the attempt has sent.
-    pub sent: u32,
+    pub sent_commands: u32,
     /// Whether the script has done more than to move replicas and to check on them since the attempt finished.
     pub is_outdated: bool,
 }
@@ -168,7 +173,7 @@ impl ReplicaState {
     /// Whether the replica has opened its connections, prepared its statements and set its timers for the current
     /// set-up.
     pub fn is_ready(&self) -> bool {
-        self.unready == 0 && !matches!(self.process, None | Some(ProcessState::Gone))
+        self.pending_ready_events == 0 && !matches!(self.process, None | Some(ProcessState::Gone))
     }
 
     pub fn is_paused(&self) -> bool {
@@ -177,17 +182,21 @@ impl ReplicaState {
 
     /// Whether all of the replica's connections to `endpoint` are open, and were opened at or after `since_us`.
     pub fn has_sessions(&self, endpoint: Endpoint, since_us: u64) -> bool {
-        let mut at_store = self.sessions.iter().filter(|((to, _), _)| *to == endpoint);
-        at_store.all(|(_, session)| session.open > 0 && session.opened_us >= since_us)
+        let mut store_sessions = self.sessions.iter().filter(|((to, _), _)| *to == endpoint);
+        store_sessions.all(|(_, session)| session.open_count > 0 && session.opened_us >= since_us)
     }
 
     /// Whether the replica has nothing to do: each of its attempts has finished or is stopped at a gate.
     pub fn is_idle(&self) -> bool {
-        let is_about_to_retry = !self.retries.is_empty() && self.attempts.values().all(|attempt| attempt.at.is_empty());
-        self.fired.is_empty()
+        let is_about_to_retry =
+            !self.retries.is_empty() && self.attempts.values().all(|attempt| attempt.gate_stops.is_empty());
+        self.pending_slots.is_empty()
             && !is_about_to_retry
             && !self.has_needless_retry()
-            && self.attempts.values().all(|attempt| attempt.progress.finished.is_some() || !attempt.at.is_empty())
+            && self
+                .attempts
+                .values()
+                .all(|attempt| attempt.progress.finished.is_some() || !attempt.gate_stops.is_empty())
     }
 
     /// Whether the replica has yet to notice that a slot which it plans to retry is done.
@@ -196,8 +205,8 @@ impl ReplicaState {
     }
 
     /// Whether the replica has a pending slot or an unfinished attempt.
-    pub fn has_next(&self) -> bool {
-        !self.fired.is_empty() || self.attempts.values().any(|attempt| attempt.progress.finished.is_none())
+    pub fn has_pending_attempt(&self) -> bool {
+        !self.pending_slots.is_empty() || self.attempts.values().any(|attempt| attempt.progress.finished.is_none())
     }
 }
 
@@ -225,11 +234,12 @@ impl RunState {
             Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. } => {
                 let replica = self.replicas.entry(name.clone()).or_default();
                 if *state == ProcessState::Started && replica.incarnation != *incarnation {
-                    *replica = ReplicaState { incarnation: *incarnation, unready: 1, ..ReplicaState::default() };
+                    *replica =
+                        ReplicaState { incarnation: *incarnation, pending_ready_events: 1, ..ReplicaState::default() };
                 }
                 replica.process = Some(*state);
                 if *state == ProcessState::Gone {
-                    replica.fired.clear();
+                    replica.pending_slots.clear();
                     replica.sessions.clear();
                     replica.attempts.clear();
                     replica.retries.clear();
@@ -245,7 +255,7 @@ impl RunState {
                 self.setup = (**setup).clone();
                 self.is_live |= matches!(event.kind, Kind::Began { is_live: Some(true), .. } | Kind::Undone { .. });
                 if matches!(event.kind, Kind::Set { .. }) {
-                    self.replicas.values_mut().for_each(|replica| replica.unready += 1);
+                    self.replicas.values_mut().for_each(|replica| replica.pending_ready_events += 1);
                 }
             }
             Kind::SlotFired { slot, lock, to } => {
@@ -253,7 +263,7 @@ impl RunState {
                 self.locks.entry(lock.clone()).or_default();
                 for name in to {
                     if let Some(replica) = self.replicas.get_mut(name) {
-                        replica.fired.push(Fired {
+                        replica.pending_slots.push(PendingSlot {
                             slot: slot.clone(),
                             work_us: work_us(&self.setup, name, &replica.catalog, slot),
                         });
@@ -277,13 +287,13 @@ impl RunState {
                 if let Source::Link { replica, endpoint } = &event.source
                     && let Some(replica) = self.replicas.get_mut(replica)
                 {
-                    replica.held_back.remove(&(*endpoint, *command));
+                    replica.held_commands.remove(&(*endpoint, *command));
                 }
             }
             // A request gets no reply if it was lost with its connection.
             Kind::StepEnded { .. } => {
                 for (name, replica) in &mut self.replicas {
-                    replica.held_back.retain(|(to, _)| holds_requests(&self.situation, name, *to));
+                    replica.held_commands.retain(|(to, _)| holds_requests(&self.situation, name, *to));
                 }
             }
             Kind::TimeRepeated { ms } => {
@@ -293,12 +303,12 @@ impl RunState {
                         attempt.works_until_us.map(|us| us.saturating_sub(ms.saturating_mul(1000)));
                 }
             }
-            _ => self.push_of_replica(event),
+            _ => self.push_replica_event(event),
         }
     }
 
-    fn push_of_replica(&mut self, event: &Event) {
-        let Source::Replica { name, incarnation } = &event.source else { return };
+    /// Records the lock names and lock tokens that a replica's event mentions.
+    fn record_locks_and_tokens(&mut self, event: &Event) {
         match &event.kind {
             // A `time` step fires through the replicas' timers.
             Kind::SlotDue { lock, by_timer: true, .. } if self.setup.start_time.is_some() => {
@@ -317,33 +327,42 @@ impl RunState {
             if command.to.is_coordinator()
                 && matches!(command.name.known(), Some(CommandName::Release | CommandName::Rollback))
             {
-                self.resigned_us.entry(attempt.clone()).or_insert(event.at_us);
+                self.release_sent_us.entry(attempt.clone()).or_insert(event.at_us);
             }
             for token in command.params.iter().filter_map(token_in) {
                 self.owners.entry(Token(token.to_owned())).or_insert_with(|| attempt.clone());
             }
         }
+    }
+
+    /// Applies a replica's event to the state of that replica, and then to the attempt that the event belongs to.
+    fn push_replica_event(&mut self, event: &Event) {
+        let Source::Replica { name, incarnation } = &event.source else { return };
+        self.record_locks_and_tokens(event);
         let Some(replica) = self.replicas.get_mut(name).filter(|replica| replica.incarnation == *incarnation) else {
             return;
         };
         match &event.kind {
-            Kind::Ready => replica.unready = replica.unready.saturating_sub(1),
+            Kind::Ready => replica.pending_ready_events = replica.pending_ready_events.saturating_sub(1),
             Kind::CatalogBound { catalog } => {
-                replica.unready += u32::from(!replica.catalog.is_empty());
+                replica.pending_ready_events += u32::from(!replica.catalog.is_empty());
                 replica.catalog.clone_from(catalog);
             }
             Kind::TimeSet { time_ms } => replica.time_ms = Some(*time_ms),
-            Kind::ClockSet { shift_ms, elapsed_ms } => replica.clocks = (*shift_ms, *elapsed_ms),
+            Kind::ClockSet { shift_ms, elapsed_ms } => {
+                replica.wall_clock_shift_ms = *shift_ms;
+                replica.lease_clock_shift_ms = *elapsed_ms;
+            }
             Kind::SessionOpened { endpoint, session, .. } => {
                 let session = replica.sessions.entry((*endpoint, session.clone())).or_default();
-                session.open += 1;
+                session.open_count += 1;
                 session.opened_us = event.at_us;
             }
             Kind::SessionClosed { endpoint, session, why } => {
                 let key = (*endpoint, session.clone());
                 if let Some(session) = replica.sessions.get_mut(&key) {
-                    session.open = session.open.saturating_sub(1);
-                    if session.open == 0 && *why == Why::NotNeeded.into() {
+                    session.open_count = session.open_count.saturating_sub(1);
+                    if session.open_count == 0 && *why == Why::NotNeeded.into() {
                         replica.sessions.remove(&key);
                     }
                 }
@@ -352,7 +371,7 @@ impl RunState {
             Kind::RetryDropped { slot, .. } => _ = replica.retries.remove(slot),
             Kind::Sent { lock, command, .. } => {
                 if holds_requests(&self.situation, name, command.to) {
-                    replica.held_back.insert((command.to, command.command));
+                    replica.held_commands.insert((command.to, command.command));
                 }
                 let name = command.name.known();
                 let is_repeat = name == replica.last_unanswered;
@@ -364,10 +383,10 @@ impl RunState {
                 if let Some(open) = replica.commands.remove(&(lock.clone(), *command))
                     && *reply != Reply::Unknown
                 {
-                    replica.held_back.remove(&(open.to, *command));
+                    replica.held_commands.remove(&(open.to, *command));
                 }
                 let is_unanswered = matches!(reply, Reply::Unknown | Reply::NotSent);
-                replica.unanswered += u32::from(is_unanswered);
+                replica.unanswered_count += u32::from(is_unanswered);
                 replica.last_unanswered = name.known().filter(|_| is_unanswered);
             }
             Kind::SlotDue { attempt, slot, by_timer, .. } => {
@@ -376,8 +395,8 @@ impl RunState {
                 }
                 replica.retries.remove(slot);
                 // Use the work duration that was configured when the slot fired.
-                let work_us = match replica.fired.iter().position(|fired| fired.slot == *slot) {
-                    Some(at) => replica.fired.remove(at).work_us,
+                let work_us = match replica.pending_slots.iter().position(|pending| pending.slot == *slot) {
+                    Some(index) => replica.pending_slots.remove(index).work_us,
                     None => work_us(&self.setup, name, &replica.catalog, slot),
                 };
                 // Forget this schedule's finished attempts. Once a new slot is due, they no longer wait at the
@@ -387,10 +406,10 @@ impl RunState {
                 });
                 replica.attempts.insert(attempt.clone(), AttemptState { work_us, ..AttemptState::default() });
             }
-            Kind::GateReached { .. } => self.gates += 1,
+            Kind::GateReached { .. } => self.gate_stop_count += 1,
             Kind::GatePassed { attempt, gate: Gate::Done } => drop(replica.attempts.remove(attempt)),
             Kind::Finished { attempt, outcome, why, .. } => {
-                replica.ended = Some((attempt.clone(), *outcome));
+                replica.last_finished = Some((attempt.clone(), *outcome));
                 // These attempts never began, so they do not stop at the gate `done`.
                 if matches!(why, LoggedWhy::Known(Why::StillRunning | Why::Missed)) {
                     replica.attempts.remove(attempt);
@@ -400,13 +419,14 @@ impl RunState {
         }
         let Some(attempt) = event.kind.attempt().and_then(|id| replica.attempts.get_mut(id)) else { return };
         attempt.progress.apply(event);
-        let end_if_long =
-            |ms: u64| (ms > SHORT_WAIT_MS).then(|| (event.at_us / 1000 + replica.clocks.1).saturating_add(ms));
+        let end_if_long = |ms: u64| {
+            (ms > SHORT_WAIT_MS).then(|| (event.at_us / 1000 + replica.lease_clock_shift_ms).saturating_add(ms))
+        };
         match &event.kind {
-            Kind::GateReached { gate, .. } => attempt.at.push_back((gate.clone(), self.gates)),
+            Kind::GateReached { gate, .. } => attempt.gate_stops.push_back((gate.clone(), self.gate_stop_count)),
             Kind::GatePassed { gate, .. } => {
-                if let Some(place) = attempt.at.iter().position(|(at, _)| at == gate) {
-                    attempt.at.remove(place);
+                if let Some(index) = attempt.gate_stops.iter().position(|(stopped_at, _)| stopped_at == gate) {
+                    attempt.gate_stops.remove(index);
                 }
             }
             Kind::Entered { attempt: id, .. } => {
@@ -426,7 +446,7 @@ impl RunState {
                 attempt.is_waiting = false;
                 attempt.long_wait_until_ms = None;
             }
-            Kind::Sent { .. } => attempt.sent += 1,
+            Kind::Sent { .. } => attempt.sent_commands += 1,
             _ => {}
         }
     }
@@ -452,8 +472,8 @@ impl RunState {
     pub(super) fn blocking_request(&self, replica: &str) -> Option<&OpenRequest> {
         let attempts = self.replicas.get(replica).filter(|replica| replica.runs())?.attempts.iter();
         attempts
-            .filter(|(_, attempt)| attempt.at.is_empty() && attempt.works_until_us.is_none())
-            .find_map(|(id, _)| self.adapters.open.get(id))
+            .filter(|(_, attempt)| attempt.gate_stops.is_empty() && attempt.works_until_us.is_none())
+            .find_map(|(id, _)| self.adapters.open_requests.get(id))
     }
 
     /// Whether a user's application runs in place of the lab's replicas.
@@ -475,15 +495,15 @@ impl RunState {
     /// their attempts has finished, is stopped at a gate, or is running its job.
     pub fn has_all_replies(&self) -> bool {
         let has_reply = |attempt: &AttemptState| {
-            attempt.progress.finished.is_some() || !attempt.at.is_empty() || attempt.works_until_us.is_some()
+            attempt.progress.finished.is_some() || !attempt.gate_stops.is_empty() || attempt.works_until_us.is_some()
         };
         let mut running = self.replicas.values().filter(|replica| replica.runs());
-        running.all(|replica| replica.fired.is_empty() && replica.attempts.values().all(has_reply))
+        running.all(|replica| replica.pending_slots.is_empty() && replica.attempts.values().all(has_reply))
     }
 
     /// Whether any running replica has a lock attempt pending or in progress, and so may change a lock at any time.
     pub fn has_attempts(&self) -> bool {
-        self.replicas.values().any(|replica| replica.runs() && replica.has_next())
+        self.replicas.values().any(|replica| replica.runs() && replica.has_pending_attempt())
     }
 
     /// Whether every running replica has finished its attempts, is stopped at a gate, or is stuck in a
@@ -493,6 +513,7 @@ impl RunState {
     }
 }
 
+/// Whether the link from the replica to this endpoint keeps requests from arriving.
 pub(super) fn holds_requests(situation: &Situation, name: &str, to: Endpoint) -> bool {
     let link = situation.link(name, to);
     link.is_cut || link.holds_requests

@@ -25,7 +25,7 @@ use crate::link::Links;
 use crate::{clock, disk};
 
 /// How long replicas may take to reconnect to a store.
-const SESSIONS_LIMIT: Duration = Duration::from_secs(10);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// With a longer delay on its link, a replica gives up each connection before it is open.
 const MAX_CONNECT_DELAY_MS: u64 = 999;
@@ -87,7 +87,10 @@ impl Stores {
             if exit_expected.swap(true, Ordering::AcqRel) || ending.is_cancelled() {
                 return;
             }
-            let text = disk::explained(format!("{endpoint} crashed ({exit}), although no fault was injected"), &folder);
+            let text = disk::with_low_space_hint(
+                format!("{endpoint} crashed ({exit}), although no fault was injected"),
+                &folder,
+            );
             lab_failure::note(&recorder, text.clone());
             let process_name = ProcessName::Store(endpoint);
             let (pid, state) = (process.pid(), ProcessState::Gone);
@@ -98,10 +101,10 @@ impl Stores {
 
     /// Performs a failover: swaps the roles of a Redis primary and its Redis replica, and logs both process states.
     pub async fn swap(&self, node: u8) {
-        let (one, other) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
-        let states = (self.state(one), self.state(other));
+        let (primary, standby) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
+        let states = (self.state(primary), self.state(standby));
         self.arena.swap(node);
-        for (endpoint, state) in [(one, states.1), (other, states.0)] {
+        for (endpoint, state) in [(primary, states.1), (standby, states.0)] {
             self.note(endpoint, state.unwrap_or(ProcessState::Started), (clock::now_us(), None));
             self.watch_exit(endpoint).await;
         }
@@ -133,7 +136,7 @@ impl Stores {
     /// starts with these events.
     pub fn process_events(&self) -> Vec<Kind> {
         let states = self.state_watch.read(|run| run.stores.clone());
-        states.into_iter().filter_map(|(endpoint, state)| self.kind(endpoint, state)).collect()
+        states.into_iter().filter_map(|(endpoint, state)| self.process_event(endpoint, state)).collect()
     }
 
     /// The store, if the lab owns its process. Fails for shared stores.
@@ -161,11 +164,11 @@ impl Stores {
     /// requested, and when it was confirmed.
     pub async fn pause(&self, endpoint: Endpoint) -> Result<(u64, u64), ActionError> {
         let store = self.private(endpoint)?;
-        let asked_us = clock::now_us();
+        let requested_us = clock::now_us();
         store.stop().await.map_err(ActionError::lab)?;
-        let seen_us = clock::now_us();
-        self.note(endpoint, ProcessState::Stopped, (asked_us, Some(seen_us)));
-        Ok((asked_us, seen_us))
+        let confirmed_us = clock::now_us();
+        self.note(endpoint, ProcessState::Stopped, (requested_us, Some(confirmed_us)));
+        Ok((requested_us, confirmed_us))
     }
 
     pub async fn resume(&self, endpoint: Endpoint) -> Result<(), ActionError> {
@@ -180,11 +183,11 @@ impl Stores {
     pub async fn kill(&self, endpoint: Endpoint) -> Result<(u64, u64), ActionError> {
         let store = self.private(endpoint)?;
         self.expect_exit(endpoint);
-        let asked_us = clock::now_us();
+        let requested_us = clock::now_us();
         store.kill().await.map_err(ActionError::lab)?;
         let gone_us = clock::now_us();
-        self.note(endpoint, ProcessState::Gone, (asked_us, Some(gone_us)));
-        Ok((asked_us, gone_us))
+        self.note(endpoint, ProcessState::Gone, (requested_us, Some(gone_us)));
+        Ok((requested_us, gone_us))
     }
 
     /// Like [`Stores::kill`], but the Redis node first saves its data, which it loads at its next start.
@@ -211,10 +214,10 @@ impl Stores {
     pub async fn restart(&self, endpoint: Endpoint) -> Result<u64, ActionError> {
         let store = self.private(endpoint)?;
         self.expect_exit(endpoint);
-        let asked_us = clock::now_us();
+        let requested_us = clock::now_us();
         store.restart().await.map_err(ActionError::lab)?;
         self.record_start(endpoint).await;
-        Ok(asked_us)
+        Ok(requested_us)
     }
 
     /// Waits until every running replica that can reach the store has reconnected to it after the time `since_us`.
@@ -224,21 +227,22 @@ impl Stores {
         if endpoint == Endpoint::ZooKeeper || self.state_watch.read(RunState::has_application) {
             return Ok(());
         }
-        let all_back = |run: &RunState| self.without_sessions(run, endpoint, since_us).is_empty().then_some(());
-        if self.state_watch.until(SESSIONS_LIMIT, all_back).await.is_some() {
+        let all_reconnected =
+            |run: &RunState| self.replicas_not_reconnected(run, endpoint, since_us).is_empty().then_some(());
+        if self.state_watch.until(RECONNECT_TIMEOUT, all_reconnected).await.is_some() {
             return Ok(());
         }
-        let names = self.state_watch.read(|run| self.without_sessions(run, endpoint, since_us)).join(", ");
-        Err(ActionError::Inconclusive(format!("{names} did not reconnect to {endpoint} within {SESSIONS_LIMIT:?}")))
+        let names = self.state_watch.read(|run| self.replicas_not_reconnected(run, endpoint, since_us)).join(", ");
+        Err(ActionError::Inconclusive(format!("{names} did not reconnect to {endpoint} within {RECONNECT_TIMEOUT:?}")))
     }
 
-    fn without_sessions(&self, run: &RunState, endpoint: Endpoint, since_us: u64) -> Vec<String> {
+    fn replicas_not_reconnected(&self, run: &RunState, endpoint: Endpoint, since_us: u64) -> Vec<String> {
         let running = run.replicas.iter().filter(|(_, replica)| replica.runs());
-        let without = running.filter(|(name, replica)| {
+        let not_reconnected = running.filter(|(name, replica)| {
             self.should_wait_for(run, name, endpoint)
                 && (!replica.has_sessions(endpoint, since_us) || !replica.is_ready() && self.can_be_ready(run, name))
         });
-        without.map(|(name, _)| name.clone()).collect()
+        not_reconnected.map(|(name, _)| name.clone()).collect()
     }
 
     /// Can the replica reach all stores? Only then can it report that it is ready.
@@ -249,8 +253,8 @@ impl Stores {
     /// Whether a step waits for the replica to connect. A connection takes many round trips, and nobody who plays by
     /// hand should wait for those on a slow link.
     fn should_wait_for(&self, run: &RunState, name: &str, endpoint: Endpoint) -> bool {
-        let most_ms = if run.is_interactive() { 0 } else { MAX_CONNECT_DELAY_MS };
-        self.links.passes(name, endpoint) && run.situation.link(name, endpoint).delay_ms <= most_ms
+        let max_delay_ms = if run.is_interactive() { 0 } else { MAX_CONNECT_DELAY_MS };
+        self.links.passes(name, endpoint) && run.situation.link(name, endpoint).delay_ms <= max_delay_ms
     }
 
     /// Marks the store's next exit as deliberate, so that it is not reported as a crash.
@@ -259,12 +263,12 @@ impl Stores {
     }
 
     fn note(&self, endpoint: Endpoint, state: ProcessState, at: (u64, Option<u64>)) {
-        if let Some(kind) = self.kind(endpoint, state) {
+        if let Some(kind) = self.process_event(endpoint, state) {
             self.recorder.record(at.0, at.1, Source::Runner, kind);
         }
     }
 
-    fn kind(&self, endpoint: Endpoint, state: ProcessState) -> Option<Kind> {
+    fn process_event(&self, endpoint: Endpoint, state: ProcessState) -> Option<Kind> {
         let store = self.arena.store(endpoint)?;
         let (pid, incarnation) = (store.pid(), store.incarnation());
         Some(Kind::Process { process: ProcessName::Store(endpoint), pid, incarnation, state })

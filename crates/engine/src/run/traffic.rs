@@ -19,14 +19,19 @@ use crate::protocol::session::SessionName;
 pub struct Traffic {
     recorder: Recorder,
     correlator: Mutex<Correlator>,
-    of_adapters: Mutex<adapters::AdapterTraffic>,
+    adapter_traffic: Mutex<adapters::AdapterTraffic>,
     /// Wakes [`Traffic::run`] when a message is buffered because it matches no command yet.
-    waiting: Notify,
+    message_buffered: Notify,
 }
 
 impl Traffic {
     pub fn new(recorder: Recorder) -> Traffic {
-        Traffic { recorder, correlator: Mutex::default(), of_adapters: Mutex::default(), waiting: Notify::new() }
+        Traffic {
+            recorder,
+            correlator: Mutex::default(),
+            adapter_traffic: Mutex::default(),
+            message_buffered: Notify::new(),
+        }
     }
 
     /// Records an event that a replica has reported.
@@ -40,16 +45,16 @@ impl Traffic {
 
     /// Logs a network message that a link has forwarded. The message is buffered until it can be matched to the
     /// replica's command that it belongs to.
-    pub fn record_passed(&self, mut passed: ForwardedMessage) {
-        if let Some(decoded) = passed.decoded.take() {
-            return self.of_adapters.lock().record(&self.recorder, passed, decoded);
+    pub fn record_forwarded(&self, mut forwarded: ForwardedMessage) {
+        if let Some(decoded) = forwarded.decoded.take() {
+            return self.adapter_traffic.lock().record(&self.recorder, forwarded, decoded);
         }
         let mut correlator = self.correlator.lock();
         let now_us = clock::now_us();
-        correlator.add_message(now_us, to_link_message(passed));
+        correlator.add_message(now_us, to_link_message(forwarded));
         self.record(correlator.take_ready(now_us));
         if correlator.is_waiting() {
-            self.waiting.notify_one();
+            self.message_buffered.notify_one();
         }
     }
 
@@ -61,7 +66,7 @@ impl Traffic {
     /// Logs buffered messages that could not be matched to a command in time. Runs until the future is dropped.
     pub async fn run(&self) {
         loop {
-            self.waiting.notified().await;
+            self.message_buffered.notified().await;
             while self.correlator.lock().is_waiting() {
                 sleep(Duration::from_micros(MATCH_TIMEOUT_US / 2)).await;
                 let mut correlator = self.correlator.lock();
@@ -76,8 +81,8 @@ impl Traffic {
         self.record(correlator.take_ready(u64::MAX));
     }
 
-    fn record(&self, due: Vec<LabelledMessage>) {
-        for (message, label) in due {
+    fn record(&self, ready: Vec<LabelledMessage>) {
+        for (message, label) in ready {
             let (command, name, attempt) = match label {
                 Some(label) => (label.command, Some(label.name), label.attempt),
                 None => (None, None, None),
@@ -96,21 +101,21 @@ impl Traffic {
     }
 }
 
-fn to_link_message(passed: ForwardedMessage) -> LinkMessage {
-    let session = passed.session.as_deref().and_then(|name| name.parse::<SessionName>().ok());
+fn to_link_message(forwarded: ForwardedMessage) -> LinkMessage {
+    let session = forwarded.session.as_deref().and_then(|name| name.parse::<SessionName>().ok());
     let session = session.map(|name| SessionKey {
         replica: name.replica,
         incarnation: name.incarnation,
-        endpoint: passed.endpoint,
+        endpoint: forwarded.endpoint,
         session: name.session,
     });
     LinkMessage {
-        at_us: passed.at_us,
-        kept_us: passed.kept_us,
-        replica: passed.replica,
-        endpoint: passed.endpoint,
-        connection: passed.connection,
+        at_us: forwarded.at_us,
+        kept_us: forwarded.kept_us,
+        replica: forwarded.replica,
+        endpoint: forwarded.endpoint,
+        connection: forwarded.connection,
         session,
-        direction: passed.direction,
+        direction: forwarded.direction,
     }
 }

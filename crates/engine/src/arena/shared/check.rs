@@ -9,13 +9,13 @@ use crate::stores::programs::{OLDEST_POSTGRES, OLDEST_REDIS, version_in};
 
 /// The `notify-keyspace-events` flags that the lab needs: keyspace channel (`K`), generic commands (`g`), string
 /// commands (`$`), expiry (`x`) and eviction (`e`).
-const EVENTS: [char; 5] = ['K', 'g', '$', 'x', 'e'];
+const REQUIRED_EVENT_FLAGS: [char; 5] = ['K', 'g', '$', 'x', 'e'];
 /// The flags that `A` stands for in `notify-keyspace-events`.
-const ALL_EVENTS: &str = "g$lshzxetd";
+const FLAGS_IMPLIED_BY_A: &str = "g$lshzxetd";
 
 /// Why the lab cannot use this Postgres. `None` if it can.
 pub(super) async fn postgres(admin: &mut PgConnection) -> Result<Option<String>, LabError> {
-    let (number, version, may_create): (i32, String, bool) = sqlx::query_as(
+    let (version_number, version, may_create): (i32, String, bool) = sqlx::query_as(
         "select current_setting('server_version_num')::int, current_setting('server_version'), \
          rolsuper or (rolcreatedb and rolcreaterole) from pg_roles where rolname = current_user",
     )
@@ -23,7 +23,7 @@ pub(super) async fn postgres(admin: &mut PgConnection) -> Result<Option<String>,
     .await?;
     let oldest = OLDEST_POSTGRES.0;
     Ok(match may_create {
-        _ if i64::from(number) < i64::from(oldest) * 10_000 => {
+        _ if i64::from(version_number) < i64::from(oldest) * 10_000 => {
             Some(format!("this is Postgres {version}, but the lab needs {oldest} or newer; use a newer server"))
         }
         false => Some(
@@ -73,39 +73,44 @@ pub(super) struct SettingAdvice {
 
 /// The settings of this node that should be changed.
 pub(super) async fn settings(node: &mut MultiplexedConnection) -> Vec<SettingAdvice> {
-    let mut wrong = Vec::new();
-    for (name, judge) in
-        [("notify-keyspace-events", notifications as fn(&str) -> Option<SettingAdvice>), ("maxmemory-policy", eviction)]
-    {
-        let asked = redis::cmd("CONFIG").arg("GET").arg(name).query_async::<Vec<String>>(node).await;
-        match asked.as_deref() {
-            Ok([_, value]) => wrong.extend(judge(value)),
-            Ok(_) => wrong.push(advice(format!("the node does not report {name}; {}", wanted(name)))),
-            Err(error) => wrong.push(advice(format!("{name} cannot be read ({error}); {}", wanted(name)))),
+    let mut all_advice = Vec::new();
+    for (name, check_value) in [
+        ("notify-keyspace-events", check_notifications as fn(&str) -> Option<SettingAdvice>),
+        ("maxmemory-policy", check_eviction),
+    ] {
+        let reply = redis::cmd("CONFIG").arg("GET").arg(name).query_async::<Vec<String>>(node).await;
+        match reply.as_deref() {
+            Ok([_, value]) => all_advice.extend(check_value(value)),
+            Ok(_) => {
+                all_advice.push(optional_advice(format!("the node does not report {name}; {}", expected_setting(name))))
+            }
+            Err(error) => {
+                all_advice.push(optional_advice(format!("{name} cannot be read ({error}); {}", expected_setting(name))))
+            }
         }
     }
-    wrong
+    all_advice
 }
 
-fn advice(text: String) -> SettingAdvice {
+fn optional_advice(text: String) -> SettingAdvice {
     SettingAdvice { is_needed: false, text }
 }
 
-fn wanted(name: &str) -> &'static str {
+fn expected_setting(name: &str) -> &'static str {
     match name {
         "maxmemory-policy" => "make sure that maxmemory-policy is noeviction, so that Redis never evicts a lock",
         _ => "make sure that notify-keyspace-events includes the flags K and A, so that the lab sees key changes",
     }
 }
 
-fn notifications(flags: &str) -> Option<SettingAdvice> {
-    let has = |event: char| flags.contains(event) || (flags.contains('A') && ALL_EVENTS.contains(event));
-    if EVENTS.into_iter().all(has) {
+fn check_notifications(flags: &str) -> Option<SettingAdvice> {
+    let has = |event: char| flags.contains(event) || (flags.contains('A') && FLAGS_IMPLIED_BY_A.contains(event));
+    if REQUIRED_EVENT_FLAGS.into_iter().all(has) {
         return None;
     }
     // Keep the flags that are set already, because other programs may need them.
-    let further = ['K', 'A'].into_iter().filter(|flag| !flags.contains(*flag));
-    let flags: String = flags.chars().chain(further).collect();
+    let added_flags = ['K', 'A'].into_iter().filter(|flag| !flags.contains(*flag));
+    let flags: String = flags.chars().chain(added_flags).collect();
     let text = format!(
         "without keyspace notifications the lab cannot run strategies with locks in Redis; on each node run: \
          CONFIG SET notify-keyspace-events {flags}"
@@ -113,9 +118,9 @@ fn notifications(flags: &str) -> Option<SettingAdvice> {
     Some(SettingAdvice { is_needed: true, text })
 }
 
-fn eviction(policy: &str) -> Option<SettingAdvice> {
+fn check_eviction(policy: &str) -> Option<SettingAdvice> {
     (policy != "noeviction").then(|| {
-        advice(format!(
+        optional_advice(format!(
             "locks may be dropped when the memory is full (maxmemory-policy is {policy}); on each node run: \
              CONFIG SET maxmemory-policy noeviction"
         ))
@@ -129,10 +134,10 @@ mod tests {
     #[test]
     fn missing_notifications_are_added_to_the_existing_flags() {
         for enough in ["AK", "KEA", "gxe$K", "g$lzxeKE"] {
-            assert_eq!(notifications(enough), None, "{enough}");
+            assert_eq!(check_notifications(enough), None, "{enough}");
         }
         for (few, set) in [("", " KA"), ("Ex", " ExKA"), ("AE", " AEK"), ("Kx", " KxA")] {
-            let text = notifications(few).unwrap().text;
+            let text = check_notifications(few).unwrap().text;
             assert!(text.ends_with(&format!("notify-keyspace-events{set}")), "{text}");
         }
     }

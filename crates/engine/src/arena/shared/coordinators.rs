@@ -23,7 +23,10 @@ pub(super) fn addresses() -> Result<Vec<(Endpoint, Upstream)>, LabError> {
             "give one address in the form {scheme}host:{port}; TLS and logins are not supported for this store"
         );
         let upstream = text.strip_prefix(scheme).and_then(host_and_port);
-        all.push((store, upstream.ok_or_else(|| LabError::Config(address::unsuitable(variable, &[&text], advice)))?));
+        all.push((
+            store,
+            upstream.ok_or_else(|| LabError::Config(address::unsuitable_store_message(variable, &[&text], advice)))?,
+        ));
     }
     Ok(all)
 }

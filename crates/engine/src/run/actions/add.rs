@@ -9,13 +9,13 @@ use crate::run::error::ActionError;
 pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     env.stores.check_none_crashed()?;
     let existing = env.replicas.names();
-    let most = if env.is_live() { Setup::MAX_LIVE_REPLICAS } else { Setup::MAX_REPLICAS };
-    if existing.len() + names.len() > most {
-        return Err(ActionError::TooMany { what: "the run would have too many replicas", most });
+    let max_replicas = if env.is_live() { Setup::MAX_LIVE_REPLICAS } else { Setup::MAX_REPLICAS };
+    if existing.len() + names.len() > max_replicas {
+        return Err(ActionError::TooMany { what: "the run would have too many replicas", most: max_replicas });
     }
-    let mut larger = env.state().setup.clone();
-    larger.replicas.extend_from_slice(names);
-    connections::reserve(&env.reservation, &larger).await?;
+    let mut extended_setup = env.state().setup.clone();
+    extended_setup.replicas.extend_from_slice(names);
+    connections::reserve(&env.reservation, &extended_setup).await?;
     for name in names {
         let setup = {
             let mut state = env.state();

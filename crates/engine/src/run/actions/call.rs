@@ -14,7 +14,7 @@ use crate::run::error::ActionError;
 use crate::run::state::Caller;
 use crate::run::state::RunState;
 
-const ANSWER_LIMIT: Duration = Duration::from_millis(ANSWER_LIMIT_MS);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(ANSWER_LIMIT_MS);
 
 pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActionError> {
     let name = &call.replica;
@@ -27,14 +27,14 @@ pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActionErro
     if call.request == Request::Cancel && !profile.can_cancel {
         return Err(ActionError::NotApplicable("the adapter's answer to hello does not say \"cancel\":true"));
     }
-    let before = env.state_watch.read(|run| run.adapters.callers.of(name));
+    let caller_before = env.state_watch.read(|run| run.adapters.callers.of(name));
     let Some(lock) = call.lock.clone().or_else(|| Some(env.state().catalog.first()?.name.clone())) else {
         return Err(ActionError::BadValue("`call` needs a schedule, whose name is that of the lock".to_owned()));
     };
-    if !before.would_send(call.request, &lock) {
+    if !caller_before.would_send(call.request, &lock) {
         return Ok(());
     }
-    if call.request != Request::Cancel && !profile.several_locks && before.other_lock(&lock).is_some() {
+    if call.request != Request::Cancel && !profile.several_locks && caller_before.other_lock(&lock).is_some() {
         return Err(ActionError::NotApplicable(
             "one replica asks for two lock names, but the adapter's answer to hello does not say \"several_locks\":true",
         ));
@@ -42,32 +42,36 @@ pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActionErro
     // The page pairs a request with its answer by this number. A position in the log is never used twice.
     let command = CommandId(u32::MAX - u32::try_from(env.recorder.log().newest()).unwrap_or_default());
     env.replicas.send_control(name, ControlMessage::Call { request: call.request, lock, command })?;
-    if !until(env, name, ANSWER_LIMIT, |caller| caller.sent > before.sent).await {
+    if !wait_for_caller(env, name, ANSWER_TIMEOUT, |caller| caller.sent_calls > caller_before.sent_calls).await {
         return Err(ActionError::Inconclusive(format!("{name} did not pass the call on to its adapter")));
     }
     if !call.background && call.request != Request::Cancel {
-        wait_until(env, name, |caller| caller.open.is_none() || caller.held > before.held).await;
+        let is_answered_or_held =
+            |caller: Caller| caller.open_call.is_none() || caller.held_requests > caller_before.held_requests;
+        wait_or_log_hang(env, name, is_answered_or_held).await;
     }
     Ok(())
 }
 
 /// Waits until the replica's call has been answered. An adapter that hangs is a result, and no error of the run.
 pub(super) async fn wait_for_answer(env: &Environment, name: &str) -> Result<(), ActionError> {
-    wait_until(env, name, |caller| caller.open.is_none()).await;
+    wait_or_log_hang(env, name, |caller| caller.open_call.is_none()).await;
     Ok(())
 }
 
-async fn wait_until(env: &Environment, name: &str, is_done: impl Fn(Caller) -> bool) {
-    let open = env.state_watch.read(|run| run.adapters.callers.of(name).open.filter(|_| !run.adapters.hangs(name)));
-    let Some((request, due_us)) = open else { return };
-    let limit = ANSWER_LIMIT + Duration::from_micros(due_us.saturating_sub(now_us()));
-    if !until(env, name, limit, is_done).await {
+/// Waits until the replica's calls satisfy `is_done`. Logs that the adapter hangs if its answer is overdue.
+async fn wait_or_log_hang(env: &Environment, name: &str, is_done: impl Fn(Caller) -> bool) {
+    let open_call =
+        env.state_watch.read(|run| run.adapters.callers.of(name).open_call.filter(|_| !run.adapters.hangs(name)));
+    let Some((request, due_us)) = open_call else { return };
+    let limit = ANSWER_TIMEOUT + Duration::from_micros(due_us.saturating_sub(now_us()));
+    if !wait_for_caller(env, name, limit, is_done).await {
         log_hang(env, name, request.name().as_str());
     }
 }
 
 /// Whether the replica's calls satisfy `is_done`, or its process has gone, within `limit`.
-async fn until(env: &Environment, name: &str, limit: Duration, is_done: impl Fn(Caller) -> bool) -> bool {
+async fn wait_for_caller(env: &Environment, name: &str, limit: Duration, is_done: impl Fn(Caller) -> bool) -> bool {
     let runs = |run: &RunState| run.replicas.get(name).is_some_and(|replica| replica.runs());
     let check = |run: &RunState| (!runs(run) || is_done(run.adapters.callers.of(name))).then_some(());
     env.state_watch.until(limit, check).await.is_some()

@@ -9,8 +9,8 @@ use crate::run::error::ActionError;
 
 pub(super) async fn run(env: &Environment, names: &[String], shift_ms: i64) -> Result<(), ActionError> {
     for name in names {
-        env.state().clocks.insert(name.clone(), shift_ms);
-        env.end_faults(|open| matches!(open, Fault::Clock { replica, .. } if replica == name));
+        env.state().clock_shifts_ms.insert(name.clone(), shift_ms);
+        env.end_faults(|active| matches!(active, Fault::Clock { replica, .. } if replica == name));
         if shift_ms != 0 {
             env.begin_fault(Fault::Clock { replica: name.clone(), shift_ms }, now_us(), None);
         }

@@ -8,19 +8,20 @@ use crate::link::Delay;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 
-use super::start_pairs;
+use super::start_standbys;
 
 pub(super) async fn run(env: &Environment, links: &LinkSet, ms: u64, jitter_ms: u64) -> Result<(), ActionError> {
     let seed = env.state().setup.seed;
-    start_pairs(env, links).await?;
+    start_standbys(env, links).await?;
     env.each_link(links, |replica, endpoint| {
-        env.end_faults(
-            |open| matches!(open, Fault::Delay { replica: r, endpoint: e, .. } if r == replica && *e == endpoint),
-        );
+        env.end_faults(|active| match active {
+            Fault::Delay { replica: delayed, endpoint: to, .. } => delayed == replica && *to == endpoint,
+            _ => false,
+        });
         env.links.delay(replica, endpoint, Delay { ms, jitter_ms, seed })?;
         if ms > 0 || jitter_ms > 0 {
-            let what = Fault::Delay { replica: replica.to_owned(), endpoint, ms, jitter_ms };
-            env.begin_fault(what, now_us(), None);
+            let fault = Fault::Delay { replica: replica.to_owned(), endpoint, ms, jitter_ms };
+            env.begin_fault(fault, now_us(), None);
         }
         Ok(())
     })

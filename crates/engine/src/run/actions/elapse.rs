@@ -14,7 +14,7 @@ use crate::run::{coordinators, keys, lockstep, outsider};
 
 /// Generates one `update` per strategy table that moves its timestamps back by `$1` milliseconds. Key columns,
 /// `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
-pub(super) const SHIFT: &str = "\
+pub(super) const GENERATE_SHIFT_SQL: &str = "\
 select format('update %I set %s', c.table_name,
               string_agg(format('%1$I = %1$I - interval ''1 millisecond'' * $1', c.column_name), ', '))
   from information_schema.columns c
@@ -53,9 +53,10 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
     Ok(())
 }
 
-/// Keeps replicas from reading their lease clocks. When they go on, at the latest as this is dropped, they have the new time.
+/// Keeps replicas from reading their lease clocks while the stores are moved to a new time. A restarted clock shows the
+/// new time. Dropping this value restarts all clocks.
 pub(super) struct StoppedClocks<'a> {
-    arena: &'a Path,
+    arena_folder: &'a Path,
     time: SkippedTime,
 }
 
@@ -66,12 +67,12 @@ impl<'a> StoppedClocks<'a> {
         let time = SkippedTime { total_ms, repeated_ms, waiting: env.replicas.names() };
         time.write(env.arena.folder()).map_err(ActionError::lab)?;
         env.state().elapsed_ms = total_ms;
-        Ok(StoppedClocks { arena: env.arena.folder(), time })
+        Ok(StoppedClocks { arena_folder: env.arena.folder(), time })
     }
 
-    pub fn restart(&mut self, is_meant: impl Fn(&String) -> bool) -> Result<(), ActionError> {
-        self.time.waiting.retain(|name| !is_meant(name));
-        self.time.write(self.arena).map_err(ActionError::lab)
+    pub fn restart(&mut self, should_restart: impl Fn(&String) -> bool) -> Result<(), ActionError> {
+        self.time.waiting.retain(|name| !should_restart(name));
+        self.time.write(self.arena_folder).map_err(ActionError::lab)
     }
 }
 
@@ -89,7 +90,7 @@ fn is_dead_node(env: &Environment, store: Endpoint) -> bool {
 }
 
 async fn shift_rows(env: &Environment, shift_ms: i64) -> Result<(), ActionError> {
-    let statements: Vec<String> = env.observer.rows(SHIFT).await?;
+    let statements: Vec<String> = env.observer.rows(GENERATE_SHIFT_SQL).await?;
     for statement in statements {
         let statement = statement.replace("$1", &shift_ms.to_string());
         let affected = env.observer.execute(&statement).await?;

@@ -14,7 +14,7 @@ pub(super) fn run(
     links: &LinkSet,
     error: StoreError,
     nth: Option<u64>,
-    lasts: bool,
+    is_persistent: bool,
 ) -> Result<(), ActionError> {
     if env.state_watch.read(|run| run.adapters.profile.is_none()) {
         let text = "`error_reply` fails a request of an own lock's adapter; set strategy = \"own/NAME\", and name the \
@@ -23,13 +23,13 @@ pub(super) fn run(
     }
     env.each_link(links, |replica, endpoint| {
         let mut checkpoint = env.links.checkpoint_on(replica, endpoint)?;
-        let log = env.instant_fault_logger(Fault::ErrorReply { replica: replica.to_owned(), endpoint, error });
+        let log_fault = env.instant_fault_logger(Fault::ErrorReply { replica: replica.to_owned(), endpoint, error });
         tokio::spawn(async move {
             if let Some(request) = request_to_fail(&mut checkpoint, error, nth).await {
-                log();
+                log_fault();
                 request.answer_with(error);
             }
-            while lasts && let Some(request) = checkpoint.find(|request| request.can_get(error)).await {
+            while is_persistent && let Some(request) = checkpoint.find(|request| request.can_get(error)).await {
                 request.answer_with(error);
             }
         });
@@ -37,6 +37,8 @@ pub(super) fn run(
     })
 }
 
+/// Waits for the request that gets the error: the first suitable one from the `nth` request on, or without `nth`, the
+/// first suitable one that may write.
 async fn request_to_fail(checkpoint: &mut Checkpoint, error: StoreError, nth: Option<u64>) -> Option<WaitingRequest> {
     for _ in 1..nth.unwrap_or(1) {
         checkpoint.find(|_| true).await?;

@@ -52,9 +52,9 @@ async fn wait_for_a_new_second(env: &Environment) {
 }
 
 fn latest_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActionError> {
-    let fired = env.state().fired.get(&fire.schedule).cloned();
-    let of_timers = || env.state_watch.read(|run| run.timer_slots.get(&fire.schedule).cloned());
-    fired.or_else(of_timers).ok_or(ActionError::NothingFired)
+    let fired = env.state().latest_fired_slots.get(&fire.schedule).cloned();
+    let fired_by_timer = || env.state_watch.read(|run| run.timer_slots.get(&fire.schedule).cloned());
+    fired.or_else(fired_by_timer).ok_or(ActionError::NothingFired)
 }
 
 fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActionError> {
@@ -64,11 +64,12 @@ fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActionError> {
         let existing = state.catalog.iter().map(|schedule| schedule.name.clone()).collect();
         return Err(ActionError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
-    let repeated_ms = env.fast_replay.map(|hurry| hurry.fire_ms).filter(|fire_ms| *fire_ms > state.newest_fire_ms);
-    let next = repeated_ms.unwrap_or(now_ms.max(state.newest_fire_ms) + 1);
+    let original_fire_ms =
+        env.fast_replay.map(|replay| replay.fire_ms).filter(|fire_ms| *fire_ms > state.newest_fire_ms);
+    let fire_ms_candidate = original_fire_ms.unwrap_or(now_ms.max(state.newest_fire_ms) + 1);
     // Avoid whole seconds: timers fire at those times, so this slot could be identical to a timer's slot.
-    state.newest_fire_ms = if next % 1_000 == 0 { next + 1 } else { next };
+    state.newest_fire_ms = if fire_ms_candidate % 1_000 == 0 { fire_ms_candidate + 1 } else { fire_ms_candidate };
     let slot = Slot { schedule: fire.schedule.clone(), fire_ms: state.newest_fire_ms };
-    state.fired.insert(fire.schedule.clone(), slot.clone());
+    state.latest_fired_slots.insert(fire.schedule.clone(), slot.clone());
     Ok(slot)
 }

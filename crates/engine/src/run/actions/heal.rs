@@ -7,13 +7,13 @@ use domain::event::Fault;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 
-use super::{each_link_in_turn, start_pairs};
+use super::{each_link_in_turn, start_standbys};
 
 pub(super) async fn run(env: &Environment, links: &LinkSet, drop: bool) -> Result<(), ActionError> {
-    start_pairs(env, links).await?;
+    start_standbys(env, links).await?;
     let heal = |replica: &str, endpoint| {
-        let what = Fault::Cut { replica: replica.to_owned(), endpoint };
-        env.end_faults(|open| *open == what);
+        let fault = Fault::Cut { replica: replica.to_owned(), endpoint };
+        env.end_faults(|active| *active == fault);
         env.links.heal(replica, endpoint, drop)
     };
     if drop { env.each_link(links, heal) } else { each_link_in_turn(env, links, heal).await }

@@ -7,7 +7,7 @@ use crate::clock::now_us;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 
-use super::start_pairs;
+use super::start_standbys;
 
 pub(super) async fn run(
     env: &Environment,
@@ -20,7 +20,7 @@ pub(super) async fn run(
                     such as `send:acquire` and hold from there";
         return Err(ActionError::BadValue(text.to_owned()));
     }
-    start_pairs(env, links).await?;
+    start_standbys(env, links).await?;
     env.each_link(links, |replica, endpoint| {
         match nth {
             Some(nth) => env.links.hold_from(replica, endpoint, direction, nth)?,

@@ -7,11 +7,11 @@ use crate::run::error::ActionError;
 
 pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
-        let asked_us = env.replicas.kill(name).await?;
+        let requested_us = env.replicas.kill(name).await?;
         super::time::remember_kill(env, name);
         let process = ProcessName::Replica(name.clone());
-        env.end_faults(|open| *open == Fault::Pause { process: process.clone() });
-        env.begin_fault(Fault::Kill { process }, asked_us, Some(crate::clock::now_us()));
+        env.end_faults(|active| *active == Fault::Pause { process: process.clone() });
+        env.begin_fault(Fault::Kill { process }, requested_us, Some(crate::clock::now_us()));
     }
     Ok(())
 }

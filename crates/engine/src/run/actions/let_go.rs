@@ -7,18 +7,22 @@ use domain::event::Fault;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 
-use super::{each_link_in_turn, start_pairs};
+use super::{each_link_in_turn, start_standbys};
 
-pub(super) async fn run(env: &Environment, links: &LinkSet, what: Option<Direction>) -> Result<(), ActionError> {
-    let directions = what.map_or(vec![Direction::Request, Direction::Reply], |one| vec![one]);
-    start_pairs(env, links).await?;
+pub(super) async fn run(
+    env: &Environment,
+    links: &LinkSet,
+    only_direction: Option<Direction>,
+) -> Result<(), ActionError> {
+    let directions = only_direction.map_or(vec![Direction::Request, Direction::Reply], |direction| vec![direction]);
+    start_standbys(env, links).await?;
     each_link_in_turn(env, links, |replica, endpoint| {
-        if what.is_none() {
+        if only_direction.is_none() {
             env.links.close_checkpoint(replica, endpoint)?;
         }
         for &direction in &directions {
             let held = Fault::Hold { replica: replica.to_owned(), endpoint, direction };
-            env.end_faults(|open| *open == held);
+            env.end_faults(|active| *active == held);
             env.links.let_go(replica, endpoint, direction)?;
         }
         Ok(())

@@ -78,23 +78,22 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     if result.is_ok() {
         result = Box::pin(pass_time::age_stores(env)).await;
     }
-    if result.is_ok()
-        && env.is_in_lockstep()
-        && !matches!(
-            action,
-            Action::Wait(_)
-                | Action::Assert(_)
-                | Action::Step { .. }
-                | Action::StepEach { .. }
-                | Action::PassTime { .. }
-        )
-    {
+    if result.is_ok() && env.is_in_lockstep() && needs_quiescence_wait(action) {
         Box::pin(lockstep::wait_until_quiescent(env)).await;
         result = Box::pin(waiters::take_turns(env)).await;
     }
     let problem = result.as_ref().err().map(ActionError::problem);
     env.recorder.note(Kind::StepEnded { step, problem });
     result
+}
+
+/// Whether, in lockstep, the action must be followed by a wait until the run is quiescent. The other actions change
+/// nothing, or do that waiting themselves.
+fn needs_quiescence_wait(action: &Action) -> bool {
+    !matches!(
+        action,
+        Action::Wait(_) | Action::Assert(_) | Action::Step { .. } | Action::StepEach { .. } | Action::PassTime { .. }
+    )
 }
 
 fn check(env: &Environment, action: &Action) -> Result<(), Obstacle> {
@@ -105,7 +104,7 @@ fn check(env: &Environment, action: &Action) -> Result<(), Obstacle> {
 }
 
 /// Starts the standby of each replication link in `links`, unless that standby is already running.
-async fn start_pairs(env: &Environment, links: &LinkSet) -> Result<(), ActionError> {
+async fn start_standbys(env: &Environment, links: &LinkSet) -> Result<(), ActionError> {
     if links.endpoint.contains(&Endpoint::PostgresReplica) {
         postgres_pair::ensure_started(env).await?;
     }
@@ -132,10 +131,11 @@ async fn each_link_in_turn(
 
 /// The actions that really wait may depend on a replica that waits for the lock.
 async fn perform_and_poll_waiters(env: &Environment, action: &Action) -> Result<(), ActionError> {
-    let really_waits = matches!(action, Action::Wait(_) | Action::Advance(_) | Action::Drain(_) | Action::Chaos { .. });
+    let waits_in_real_time =
+        matches!(action, Action::Wait(_) | Action::Advance(_) | Action::Drain(_) | Action::Chaos { .. });
     tokio::select! {
         result = Box::pin(perform(env, action)) => result,
-        Err(error) = waiters::keep_taking_turns(env), if really_waits && env.is_in_lockstep() => Err(error),
+        Err(error) = waiters::keep_taking_turns(env), if waits_in_real_time && env.is_in_lockstep() => Err(error),
     }
 }
 
@@ -175,7 +175,7 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActionError> 
         Action::Chaos { seed, faults, limit_ms } => chaos::run(env, *seed, *faults, *limit_ms).await,
         Action::Sql(statement) => sql::run(env, statement).await,
         Action::Redis { command, node } => redis::run(env, *node, command).await,
-        Action::Role(casting) => role::run(env, casting).await,
+        Action::Role(role_step) => role::run(env, role_step).await,
         Action::Schedule(update) => schedule::run(env, update).await,
         Action::Time(to) => time::run(env, to).await,
         Action::Call(call) => call::run(env, call).await,

@@ -48,7 +48,9 @@ pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), Ac
         NodeAction::ClockShift { clock_shift: node, ms } => {
             env.begin_fault(Fault::NodeClock { node, shift_ms: ms }, now_us(), None);
             let shifted = keys::shift_expiries(env, node, ms).await;
-            env.end_faults(|open| matches!(open, Fault::NodeClock { node: of, .. } if *of == node));
+            env.end_faults(
+                |active| matches!(active, Fault::NodeClock { node: shifted_node, .. } if *shifted_node == node),
+            );
             shifted
         }
     }
@@ -73,6 +75,6 @@ async fn start_shared(env: &Environment, node: Endpoint) -> Result<(), ActionErr
     super::process::wait_for_lost_leases(env, node).await?;
     env.links.set_upstream(node, upstream);
     env.stores.wait_for_sessions(node, begun_us).await?;
-    env.end_faults(|open| *open == kill_fault(node));
+    env.end_faults(|active| *active == kill_fault(node));
     Ok(())
 }

@@ -29,6 +29,8 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActionError> {
     skip_time(env, lease_ms + if has_own_lock(&setup) { EXPIRY_SLACK_MS } else { 0 }).await
 }
 
+/// Skips `left_ms` in steps of one renewal interval, so that a holder in the middle of its job can renew after each
+/// step.
 pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
     // The lab cannot move the clocks and timers of a user's library.
@@ -36,27 +38,30 @@ pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(),
         sleep(Duration::from_millis(left_ms)).await;
         return Ok(());
     }
-    let renewal_ms = leases_ms(&setup).min().unwrap_or(setup.lease_ms).div_ceil(3);
-    let limit = Duration::from_millis(setup.store_timeout_ms.max(setup.node_timeout_ms));
-    while left_ms >= renewal_ms {
-        let mut before = env.state_watch.read(working_holders);
-        before.retain(|attempt, _| can_renew(env, &setup, &attempt.replica));
-        if before.is_empty() {
+    let renewal_interval_ms = leases_ms(&setup).min().unwrap_or(setup.lease_ms).div_ceil(3);
+    let renewal_timeout = Duration::from_millis(setup.store_timeout_ms.max(setup.node_timeout_ms));
+    while left_ms >= renewal_interval_ms {
+        let mut trusted_until_before = env.state_watch.read(working_holders);
+        trusted_until_before.retain(|attempt, _| can_renew(env, &setup, &attempt.replica));
+        if trusted_until_before.is_empty() {
             break;
         }
-        skip(env, renewal_ms).await?;
-        left_ms -= renewal_ms;
+        elapse_and_log(env, renewal_interval_ms).await?;
+        left_ms -= renewal_interval_ms;
         let have_renewed = |run: &RunState| {
-            working_holders(run).iter().all(|(attempt, until_us)| before.get(attempt) != Some(until_us)).then_some(())
+            working_holders(run)
+                .iter()
+                .all(|(attempt, until_us)| trusted_until_before.get(attempt) != Some(until_us))
+                .then_some(())
         };
-        if env.state_watch.until(limit, have_renewed).await.is_none() {
+        if env.state_watch.until(renewal_timeout, have_renewed).await.is_none() {
             break;
         }
     }
-    if left_ms > 0 { skip(env, left_ms).await } else { Ok(()) }
+    if left_ms > 0 { elapse_and_log(env, left_ms).await } else { Ok(()) }
 }
 
-async fn skip(env: &Environment, ms: u64) -> Result<(), ActionError> {
+async fn elapse_and_log(env: &Environment, ms: u64) -> Result<(), ActionError> {
     env.recorder.note(Kind::StepBegan { step: 0, action: Action::Elapse { ms } });
     let result = elapse::run(env, ms).await;
     env.recorder.note(Kind::StepEnded { step: 0, problem: result.as_ref().err().map(ActionError::problem) });
@@ -79,8 +84,8 @@ fn working_holders(run: &RunState) -> BTreeMap<AttemptId, u64> {
 }
 
 fn can_renew(env: &Environment, setup: &Setup, name: &str) -> bool {
-    let own = setup.of_replica(name);
-    let Some(info) = own.info(&own.strategy) else { return false };
-    let reached = info.uses.iter().filter(|store| env.reaches(name, &[**store])).count();
-    own.renew && info.has_lease && !own.handler.blocks() && reached > info.uses.len() / 2
+    let replica_setup = setup.of_replica(name);
+    let Some(info) = replica_setup.info(&replica_setup.strategy) else { return false };
+    let reachable_stores = info.uses.iter().filter(|store| env.reaches(name, &[**store])).count();
+    replica_setup.renew && info.has_lease && !replica_setup.handler.blocks() && reachable_stores > info.uses.len() / 2
 }

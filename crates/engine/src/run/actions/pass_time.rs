@@ -13,7 +13,7 @@ use domain::strategy::LockAt;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
-use super::elapse::{SHIFT, StoppedClocks};
+use super::elapse::{GENERATE_SHIFT_SQL, StoppedClocks};
 use super::pass_lease::{EXPIRY_SLACK_MS, has_own_lock, leases_ms};
 use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
@@ -27,9 +27,9 @@ use crate::run::{keys, lockstep};
 const MIN_SKIP_MS: u64 = 30;
 /// A replica that keeps repeating a failed command has a timer every few milliseconds. So only this many skips end exactly
 /// at a timer. Each later one takes at least this fraction of the lease or of the whole time, whichever is shorter.
-const EXACT_SKIPS: u64 = 20;
+const MAX_EXACT_SKIPS: u64 = 20;
 /// How long a replica may take to act on a timer, even if the time is up.
-const ACT_LIMIT: Duration = Duration::from_millis(500);
+const TIMER_REACTION_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
     let overrun_ms = env.state().overrun_ms;
@@ -43,7 +43,7 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
 /// Lets time pass until the clock of real time shows `end_ms`. What it has not managed within [`MAX_WAIT_MS`] is left out.
 pub(in crate::run) async fn until(env: &Environment, end_ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
-    let skipper = TimeSkipper { env, setup, end_ms, limit: Instant::now() + Duration::from_millis(MAX_WAIT_MS) };
+    let skipper = TimeSkipper { env, setup, end_ms, deadline: Instant::now() + Duration::from_millis(MAX_WAIT_MS) };
     if skipper.left_ms() < MIN_SKIP_MS {
         return Ok(());
     }
@@ -51,15 +51,15 @@ pub(in crate::run) async fn until(env: &Environment, end_ms: u64) -> Result<(), 
 }
 
 /// Why a replay could not repeat exactly what time does to the run as it stands.
-pub(in crate::run) fn why_inexact(env: &Environment) -> Option<InexactReason> {
+pub(in crate::run) fn inexact_reason(env: &Environment) -> Option<InexactReason> {
     let setup = env.state().setup.clone();
     if has_own_lock(&setup) {
         return Some(InexactReason::OwnLock);
     }
     let is_out_of_reach = |run: &RunState, store: Endpoint| {
         let standby = run.situation.standby_of(store);
-        let has_lost_all = matches!(store, Endpoint::Redis(_)) && run.store(store) == Some(ProcessState::Gone);
-        if has_lost_all && standby.is_none() {
+        let has_lost_all_keys = matches!(store, Endpoint::Redis(_)) && run.store(store) == Some(ProcessState::Gone);
+        if has_lost_all_keys && standby.is_none() {
             return false;
         }
         !run.store_runs(store) || standby.is_some_and(|standby| !run.situation.reaches(&store.to_string(), standby))
@@ -72,12 +72,12 @@ pub(in crate::run) fn why_inexact(env: &Environment) -> Option<InexactReason> {
 
 /// Moves the expiries in each running store by the repeated time that it has not had yet.
 pub(super) async fn age_stores(env: &Environment) -> Result<(), ActionError> {
-    let missed = env.state().missed_ms.clone();
-    for (store, ms) in missed {
+    let pending_ageing_ms = env.state().pending_ageing_ms.clone();
+    for (store, ms) in pending_ageing_ms {
         if env.stores.check_runs(store).is_err() {
             continue;
         }
-        env.state().missed_ms.remove(&store);
+        env.state().pending_ageing_ms.remove(&store);
         match store {
             Endpoint::Postgres => age_rows(env, ms).await?,
             node => keys::shift_expiries(env, node, ms.cast_signed()).await?,
@@ -87,23 +87,23 @@ pub(super) async fn age_stores(env: &Environment) -> Result<(), ActionError> {
 }
 
 async fn age_rows(env: &Environment, ms: u64) -> Result<(), ActionError> {
-    let mut shifts = env.state().shifts.clone();
-    if shifts.is_empty() {
-        shifts = env.observer.rows(SHIFT).await?;
-        env.state().shifts.clone_from(&shifts);
+    let mut statements = env.state().shift_statements.clone();
+    if statements.is_empty() {
+        statements = env.observer.rows(GENERATE_SHIFT_SQL).await?;
+        env.state().shift_statements.clone_from(&statements);
     }
-    for statement in shifts {
+    for statement in statements {
         env.observer.execute(&statement.replace("$1", &ms.to_string())).await?;
     }
     Ok(())
 }
 
-/// Skips from timer to timer until `end_ms`. Gives up at `limit`.
+/// Skips from timer to timer until `end_ms`. Gives up at `deadline`.
 struct TimeSkipper<'a> {
     env: &'a Environment,
     setup: Setup,
     end_ms: u64,
-    limit: Instant,
+    deadline: Instant,
 }
 
 impl TimeSkipper<'_> {
@@ -117,13 +117,13 @@ impl TimeSkipper<'_> {
         if has_own_lock(&self.setup) && lease_ms <= MAX_WAIT_MS && !self.wait_out_own_lock(lease_ms).await {
             return Ok(());
         }
-        let coarse_ms = self.left_ms().min(lease_ms).div_ceil(EXACT_SKIPS);
+        let coarse_skip_ms = self.left_ms().min(lease_ms).div_ceil(MAX_EXACT_SKIPS);
         for skips in 0.. {
-            env.state_watch.until(self.wait_limit(), |run| self.is_quiet(run).then_some(())).await;
-            if self.left_ms() == 0 || Instant::now() >= self.limit {
+            env.state_watch.until(self.max_wait(), |run| self.is_quiet(run).then_some(())).await;
+            if self.left_ms() == 0 || Instant::now() >= self.deadline {
                 break;
             }
-            self.skip_to_next_timer(if skips < EXACT_SKIPS { 1 } else { coarse_ms }).await?;
+            self.skip_to_next_timer(if skips < MAX_EXACT_SKIPS { 1 } else { coarse_skip_ms }).await?;
         }
         Ok(())
     }
@@ -133,8 +133,8 @@ impl TimeSkipper<'_> {
     }
 
     /// How long it makes sense to wait for anything.
-    fn wait_limit(&self) -> Duration {
-        Duration::from_millis(self.left_ms()).min(self.limit.saturating_duration_since(Instant::now()))
+    fn max_wait(&self) -> Duration {
+        Duration::from_millis(self.left_ms()).min(self.deadline.saturating_duration_since(Instant::now()))
     }
 
     fn is_quiet(&self, run: &RunState) -> bool {
@@ -146,14 +146,14 @@ impl TimeSkipper<'_> {
     async fn wait_out_own_lock(&self, lease_ms: u64) -> bool {
         let watch = &self.env.state_watch;
         if watch.read(|run| run.lock_at == LockAt::Hidden) {
-            tokio::time::sleep(self.wait_limit().min(Duration::from_millis(lease_ms + EXPIRY_SLACK_MS))).await;
+            tokio::time::sleep(self.max_wait().min(Duration::from_millis(lease_ms + EXPIRY_SLACK_MS))).await;
             return false;
         }
         let is_free = |run: &RunState| run.locks.values().all(|lock| lock.state != LockState::Held).then_some(());
-        watch.until(self.wait_limit(), is_free).await.is_some()
+        watch.until(self.max_wait(), is_free).await.is_some()
     }
 
-    async fn skip_to_next_timer(&self, least_ms: u64) -> Result<(), ActionError> {
+    async fn skip_to_next_timer(&self, min_skip_ms: u64) -> Result<(), ActionError> {
         let env = self.env;
         let mut names = env.replicas.names();
         names.retain(|name| !env.is_gone(name));
@@ -165,13 +165,13 @@ impl TimeSkipper<'_> {
         let mut enforcer = env.enforcer.lock().await;
         enforcer.watch(env);
         let next_ms = names.iter().filter_map(|name| env.ms_to_timer(name)).chain(enforcer.ms_to_next(env)).min();
-        let ms = next_ms.unwrap_or(u64::MAX).max(least_ms).min(self.left_ms());
+        let ms = next_ms.unwrap_or(u64::MAX).max(min_skip_ms).min(self.left_ms());
 
         env.state().repeated_ms += ms;
         let mut clocks = StoppedClocks::stop(env, ms)?;
         env.recorder.note(Kind::TimeRepeated { ms });
         for store in env.arena.started_nodes().into_iter().map(Endpoint::Redis).chain([Endpoint::Postgres]) {
-            *env.state().missed_ms.entry(store).or_default() += ms;
+            *env.state().pending_ageing_ms.entry(store).or_default() += ms;
         }
         age_stores(env).await?;
         let has_enforced = enforcer.enforce(env).await?;
@@ -204,12 +204,12 @@ impl TimeSkipper<'_> {
         let watch = &self.env.state_watch;
         let setup = self.setup.of_replica(name);
         let is_done = |run: &RunState| (!lockstep::is_acting(run, name, &setup)).then_some(());
-        let limit = Instant::now() + self.wait_limit().max(ACT_LIMIT);
+        let deadline = Instant::now() + self.max_wait().max(TIMER_REACTION_TIMEOUT);
         loop {
-            watch.until(limit.saturating_duration_since(Instant::now()), is_done).await;
+            watch.until(deadline.saturating_duration_since(Instant::now()), is_done).await;
             self.env.replicas.flush(name).await;
             let has_named_timer = self.env.ms_to_timer(name) != Some(0);
-            if (has_named_timer && watch.read(is_done).is_some()) || Instant::now() >= limit {
+            if (has_named_timer && watch.read(is_done).is_some()) || Instant::now() >= deadline {
                 return;
             }
         }

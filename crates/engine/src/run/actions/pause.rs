@@ -8,9 +8,9 @@ use crate::run::error::ActionError;
 
 pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
-        let (asked_us, seen_us) = env.replicas.pause(name).await?;
-        let what = Fault::Pause { process: ProcessName::Replica(name.clone()) };
-        env.begin_fault(what, asked_us, Some(seen_us));
+        let (requested_us, confirmed_us) = env.replicas.pause(name).await?;
+        let fault = Fault::Pause { process: ProcessName::Replica(name.clone()) };
+        env.begin_fault(fault, requested_us, Some(confirmed_us));
     }
     Ok(())
 }

@@ -25,10 +25,10 @@ pub(super) async fn run(env: &Environment, action: PostgresAction) -> Result<(),
 }
 
 async fn terminate_sessions(env: &Environment) -> Result<(), ActionError> {
-    let what = Fault::Restart { process: ProcessName::Store(POSTGRES) };
+    let fault = Fault::Restart { process: ProcessName::Store(POSTGRES) };
     let begun_us = now_us();
-    env.begin_fault(what.clone(), begun_us, None);
+    env.begin_fault(fault.clone(), begun_us, None);
     backends::terminate_all(env).await?;
-    env.end_faults(|open| *open == what);
+    env.end_faults(|active| *active == fault);
     env.stores.wait_for_sessions(POSTGRES, begun_us).await
 }

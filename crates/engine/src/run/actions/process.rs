@@ -14,20 +14,20 @@ use crate::run::error::ActionError;
 use crate::run::lockstep::read_locks;
 
 pub(super) async fn kill(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
-    let (asked_us, gone_us) = env.stores.kill(store).await?;
+    let (requested_us, gone_us) = env.stores.kill(store).await?;
     let process = ProcessName::Store(store);
-    env.end_faults(|open| *open == Fault::Pause { process: process.clone() });
-    env.begin_fault(Fault::Kill { process }, asked_us, Some(gone_us));
+    env.end_faults(|active| *active == Fault::Pause { process: process.clone() });
+    env.begin_fault(Fault::Kill { process }, requested_us, Some(gone_us));
     Ok(())
 }
 
 pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
-    let asked_us = now_us();
+    let requested_us = now_us();
     wait_for_lost_leases(env, store).await?;
     env.stores.start(store).await?;
     let killed = Fault::Kill { process: ProcessName::Store(store) };
-    env.end_faults(|open| *open == killed);
-    wait_until_back(env, store, asked_us).await
+    env.end_faults(|active| *active == killed);
+    wait_until_back(env, store, requested_us).await
 }
 
 /// Under `redlock/delayed-restart`, delays a Redis node's restart until all leases that it granted have expired. The
@@ -44,33 +44,33 @@ pub(super) async fn wait_for_lost_leases(env: &Environment, store: Endpoint) -> 
 }
 
 pub(super) async fn pause(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
-    let (asked_us, seen_us) = env.stores.pause(store).await?;
-    env.begin_fault(Fault::Pause { process: ProcessName::Store(store) }, asked_us, Some(seen_us));
+    let (requested_us, confirmed_us) = env.stores.pause(store).await?;
+    env.begin_fault(Fault::Pause { process: ProcessName::Store(store) }, requested_us, Some(confirmed_us));
     Ok(())
 }
 
 pub(super) async fn resume(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     let paused = Fault::Pause { process: ProcessName::Store(store) };
-    env.end_faults(|open| *open == paused);
+    env.end_faults(|active| *active == paused);
     env.stores.resume(store).await?;
     // Replicas may have dropped their connections during the pause. Wait for them to reconnect.
     env.stores.wait_for_sessions(store, 0).await
 }
 
 pub(super) async fn restart(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
-    let what = Fault::Restart { process: ProcessName::Store(store) };
+    let fault = Fault::Restart { process: ProcessName::Store(store) };
     env.stores.private(store)?;
-    env.begin_fault(what.clone(), now_us(), None);
-    let asked_us = env.stores.restart(store).await?;
-    env.end_faults(|open| *open == what);
-    wait_until_back(env, store, asked_us).await
+    env.begin_fault(fault.clone(), now_us(), None);
+    let requested_us = env.stores.restart(store).await?;
+    env.end_faults(|active| *active == fault);
+    wait_until_back(env, store, requested_us).await
 }
 
 /// A store does not report the locks that it lost in a restart. They are read here, before the next step takes them.
-async fn wait_until_back(env: &Environment, store: Endpoint, asked_us: u64) -> Result<(), ActionError> {
+async fn wait_until_back(env: &Environment, store: Endpoint, requested_us: u64) -> Result<(), ActionError> {
     if store == Endpoint::Postgres {
-        env.observer.wait_for_notices().await;
+        env.observer.wait_for_notifications().await;
     }
     read_locks(env).await;
-    env.stores.wait_for_sessions(store, asked_us).await
+    env.stores.wait_for_sessions(store, requested_us).await
 }

@@ -15,18 +15,18 @@ pub(super) async fn run(env: &Environment, node: Endpoint, command: &str) -> Res
         // On a shared node, an arbitrary command could modify the keys of other runs.
         return Err(ActionError::NotApplicable("sending commands to shared Redis nodes"));
     }
-    let words = outsider::words(command)?;
+    let words = outsider::split_words(command)?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let Some(name) = words.first() else { return Err(ActionError::BadValue("the Redis command is empty".to_owned())) };
     let subcommand = words.get(1).map(|word| format!("{name}|{word}"));
     let mut connection = outsider::connect(env, node).await?;
     let mut info = redis::cmd("COMMAND");
     info.arg("INFO").arg(name).arg(subcommand.as_deref().unwrap_or(name));
-    let known: redis::Value = info.query_async(&mut connection).await.map_err(ActionError::lab)?;
-    let known = outsider::json(known).to_string();
-    if let Some(why) = REFUSED_FLAGS.iter().find(|flag| known.contains(&format!("\"{flag}\""))) {
+    let command_info: redis::Value = info.query_async(&mut connection).await.map_err(ActionError::lab)?;
+    let command_info = outsider::reply_to_json(command_info).to_string();
+    if let Some(flag) = REFUSED_FLAGS.iter().find(|flag| command_info.contains(&format!("\"{flag}\""))) {
         return Err(ActionError::BadValue(format!(
-            "{command:?} is not allowed here, because this Redis command has the flag `{why}`"
+            "{command:?} is not allowed here, because this Redis command has the flag `{flag}`"
         )));
     }
     outsider::redis(env, node, &words).await.map(drop)

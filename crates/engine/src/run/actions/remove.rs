@@ -10,8 +10,8 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), Actio
         env.end_faults(|open| open.replica() == Some(name.as_str()));
         let mut state = env.state();
         state.setup.replicas.retain(|other| other != name);
-        state.passed.retain(|attempt, _| attempt.replica != *name);
-        state.clocks.remove(name);
+        state.passed_gate_stops.retain(|attempt, _| attempt.replica != *name);
+        state.clock_shifts_ms.remove(name);
     }
     Ok(())
 }

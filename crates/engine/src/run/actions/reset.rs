@@ -13,13 +13,13 @@ use crate::run::{coordinators, keys, outsider, postgres_pair, redis_pair};
 
 /// Generates the statements that empty the tables of strategies and sinks. Strategy tables use `delete`, so that
 /// triggers report each removed row. `audit` and `ledger` are truncated.
-const TABLES: &str = "\
+const GENERATE_EMPTY_TABLES_SQL: &str = "\
 select case when table_name in ('audit', 'ledger') then 'truncate ' else 'delete from ' end || quote_ident(table_name)
   from information_schema.tables
  where table_schema = 'public' and table_type = 'BASE TABLE' and table_name not in ('schedules', '_sqlx_migrations')
  order by table_name";
 
-const RECREATE_ADAPTER_SCHEMA: &str = "\
+const RECREATE_ADAPTER_SCHEMA_SQL: &str = "\
 do $$ begin
     drop schema aegis_adapter cascade;
     create schema aegis_adapter;
@@ -34,13 +34,13 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActionError> {
     env.end_faults(|_| true);
     let setup = {
         let mut state = env.state();
-        state.fired.clear();
-        state.passed.clear();
-        state.clocks.clear();
+        state.latest_fired_slots.clear();
+        state.passed_gate_stops.clear();
+        state.clock_shifts_ms.clear();
         state.aliases = Aliases::default();
         state.elapsed_ms = 0;
         state.repeated_ms = 0;
-        state.missed_ms.clear();
+        state.pending_ageing_ms.clear();
         state.setup.clone()
     };
     SkippedTime::default().write(env.arena.folder()).map_err(ActionError::lab)?;
@@ -84,11 +84,11 @@ async fn wait_for_standbys(env: &Environment) -> Result<(), ActionError> {
 }
 
 async fn empty_stores(env: &Environment) -> Result<(), ActionError> {
-    for statement in env.observer.rows(TABLES).await? {
+    for statement in env.observer.rows(GENERATE_EMPTY_TABLES_SQL).await? {
         env.observer.execute(&statement).await?;
         outsider::note(env, Endpoint::Postgres, statement, "done");
     }
-    env.observer.execute(RECREATE_ADAPTER_SCHEMA).await?;
+    env.observer.execute(RECREATE_ADAPTER_SCHEMA_SQL).await?;
     coordinators::delete_all(env).await?;
     DoneMarks::of_arena(env.arena.folder()).clear().map_err(ActionError::lab)?;
     env.bank.clear().await.map_err(ActionError::lab)?;

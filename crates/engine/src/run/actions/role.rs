@@ -18,44 +18,44 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), Action
     if env.is_live() {
         return Err(ActionError::BadValue("`role` is only allowed in scenario files".to_owned()));
     }
-    let own = env.state().aliases.resolve(&step.replica);
+    let current_replica = env.state().aliases.resolve(&step.replica);
     let deadline = Instant::now() + Duration::from_millis(step.limit_ms);
     let log = env.recorder.log();
-    let (mut roles, mut seen) = (Roles::default(), 0);
+    let (mut roles, mut last_seq) = (Roles::default(), 0);
     loop {
         let mut changed = log.changed();
-        for event in log.after(seen) {
+        for event in log.after(last_seq) {
             roles.push(&event);
-            seen = event.seq;
+            last_seq = event.seq;
         }
-        if let Some(found) = find_replica(env, &roles, step, &own) {
+        if let Some(found) = find_replica(env, &roles, step, &current_replica) {
             env.state().aliases.exchange(&step.replica, &found);
             return Ok(());
         }
         if !matches!(timeout_at(deadline, changed.changed()).await, Ok(Ok(()))) {
-            return Err(ActionError::timed_out(no_replica_has_role(step)));
+            return Err(ActionError::timed_out(no_replica_message(step)));
         }
     }
 }
 
-/// Finds a replica with the role that `step` asks for. The first choice is `own`, which already has the step's alias.
-/// The second choice is the replica that got the lock most recently.
+/// Finds a replica with the role that `step` asks for. The first choice is `current_replica`, which already has the
+/// step's alias. The second choice is the replica that got the lock most recently.
 ///
 /// A replica with an active fault never gains or loses an alias, because a later step needs its alias to end the fault.
-fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) -> Option<String> {
+fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, current_replica: &str) -> Option<String> {
     let schedule = step.schedule.as_deref();
     let has_role = |name: &str| roles.role(name, schedule) == step.is;
-    if env.has_fault_on(own) {
-        return has_role(own).then(|| own.to_owned());
+    if env.has_fault_on(current_replica) {
+        return has_role(current_replica).then(|| current_replica.to_owned());
     }
     let candidates = env.replicas.names().into_iter().filter(|name| has_role(name) && !env.has_fault_on(name));
     let best = candidates.max_by_key(|name| {
-        (name == own, roles.active_attempt(name, schedule).and_then(|(_, progress)| progress.held_us()))
+        (name == current_replica, roles.active_attempt(name, schedule).and_then(|(_, progress)| progress.held_us()))
     });
     best.filter(|name| roles.is_target(name, schedule, step.is))
 }
 
-fn no_replica_has_role(step: &RoleStep) -> String {
+fn no_replica_message(step: &RoleStep) -> String {
     let of_schedule = step.schedule.as_deref().map_or(String::new(), |schedule| format!(" of {schedule}"));
     let what = match step.is {
         Role::Holder => format!("no replica got the lock{of_schedule}"),
@@ -72,23 +72,25 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
     let setup = env.state().setup.of_replica(replica);
     let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
     let roles = current_roles(env);
-    let held = || roles.attempts(replica).filter(|(_, progress)| progress.held_us().is_some());
+    let holding_attempts = || roles.attempts(replica).filter(|(_, progress)| progress.held_us().is_some());
     if !has_lease {
-        let over_us = held().filter_map(|(_, progress)| lease_over_us(progress, &setup)).max().unwrap_or(0);
-        let left = Duration::from_micros(over_us.saturating_sub(now_us()));
+        let lease_end_us =
+            holding_attempts().filter_map(|(_, progress)| lease_over_us(progress, &setup)).max().unwrap_or(0);
+        let left = Duration::from_micros(lease_end_us.saturating_sub(now_us()));
         sleep(left.min(Duration::from_millis(limit_ms))).await;
         return Ok(());
     }
     // Read the locks again, because the previous scenario step may have changed them.
     env.observer.read_now().await?;
-    let over = env.state_watch.until(Duration::from_millis(limit_ms), |state| {
-        let holds = held().any(|(attempt, progress)| {
+    let lease_ended = env.state_watch.until(Duration::from_millis(limit_ms), |state| {
+        let holds = holding_attempts().any(|(attempt, progress)| {
             let lock = progress.lock.as_ref().and_then(|lock| state.locks.get(lock));
             lock.is_some_and(|lock| lock.state == LockState::Held && lock.owner.as_ref() == Some(attempt))
         });
         (!holds).then_some(())
     });
-    over.await
+    lease_ended
+        .await
         .ok_or_else(|| ActionError::timed_out(format!("the lease of {replica} did not expire within {limit_ms} ms")))
 }
 

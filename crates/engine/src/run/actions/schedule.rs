@@ -12,7 +12,7 @@ use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::{catalog, connections};
 
-const BIND_LIMIT: Duration = Duration::from_secs(10);
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(), ActionError> {
     let mut setup = env.state().setup.clone();
@@ -33,20 +33,20 @@ pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[Strin
         let mut state = env.state();
         state.setup.schedules.clone_from(&setup.schedules);
         state.catalog.clone_from(&catalog);
-        state.fired.retain(|name, _| catalog.iter().any(|schedule| schedule.name == *name));
+        state.latest_fired_slots.retain(|name, _| catalog.iter().any(|schedule| schedule.name == *name));
     }
     env.recorder.note(Kind::CatalogChanged { catalog: catalog.clone() });
-    let alive = || env.replicas.alive().into_iter().map(|(name, ..)| name).collect();
-    let names: Vec<String> = to.map_or_else(alive, <[String]>::to_vec);
+    let alive_replicas = || env.replicas.alive().into_iter().map(|(name, ..)| name).collect();
+    let names: Vec<String> = to.map_or_else(alive_replicas, <[String]>::to_vec);
     names.iter().try_for_each(|name| env.replicas.send_control(name, ControlMessage::Rebind))?;
-    let bound = env.state_watch.until(BIND_LIMIT, |run| {
+    let reloaded = env.state_watch.until(RELOAD_TIMEOUT, |run| {
         let mut reachable =
             names.iter().filter(|name| env.stores.can_be_ready(run, name)).filter_map(|name| run.replicas.get(name));
         reachable.all(|replica| !replica.runs() || replica.catalog == catalog).then_some(())
     });
-    bound.await.ok_or_else(|| {
+    reloaded.await.ok_or_else(|| {
         ActionError::Inconclusive(format!(
-            "the catalog was changed, but a replica did not reload it within {BIND_LIMIT:?}"
+            "the catalog was changed, but a replica did not reload it within {RELOAD_TIMEOUT:?}"
         ))
     })
 }

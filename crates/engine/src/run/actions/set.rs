@@ -61,18 +61,18 @@ fn check_conflicts(setup: &Setup) -> Result<(), ActionError> {
 }
 
 fn check_limits(change: &SetupChange) -> Result<(), ActionError> {
-    let within = |what: &str, value: Option<u64>, least: u64, most: u64| match value {
-        Some(value) if !(least..=most).contains(&value) => {
-            Err(ActionError::BadValue(format!("{what} must be {least} to {most}, not {value}")))
+    let check_range = |setting: &str, value: Option<u64>, min: u64, max: u64| match value {
+        Some(value) if !(min..=max).contains(&value) => {
+            Err(ActionError::BadValue(format!("{setting} must be {min} to {max}, not {value}")))
         }
         _ => Ok(()),
     };
-    within("lease_ms", change.lease_ms, 1, Setup::MAX_DURATION_MS)?;
-    within("work_ms", change.work_ms, 0, Setup::MAX_DURATION_MS)?;
-    within("acquire_timeout_ms", change.acquire_timeout_ms, 0, Setup::MAX_DURATION_MS)?;
-    within("lock_at_least_ms", change.lock_at_least_ms, 0, Setup::MAX_DURATION_MS)?;
-    within("store_timeout_ms", change.store_timeout_ms, 1, 60_000)?;
-    within("node_timeout_ms", change.node_timeout_ms, 1, 60_000)?;
-    within("margin_ms", change.margin_ms, 0, 60_000)?;
-    within("every_s", change.every_s, 1, 3_600)
+    check_range("lease_ms", change.lease_ms, 1, Setup::MAX_DURATION_MS)?;
+    check_range("work_ms", change.work_ms, 0, Setup::MAX_DURATION_MS)?;
+    check_range("acquire_timeout_ms", change.acquire_timeout_ms, 0, Setup::MAX_DURATION_MS)?;
+    check_range("lock_at_least_ms", change.lock_at_least_ms, 0, Setup::MAX_DURATION_MS)?;
+    check_range("store_timeout_ms", change.store_timeout_ms, 1, 60_000)?;
+    check_range("node_timeout_ms", change.node_timeout_ms, 1, 60_000)?;
+    check_range("margin_ms", change.margin_ms, 0, 60_000)?;
+    check_range("every_s", change.every_s, 1, 3_600)
 }

@@ -47,7 +47,7 @@ async fn query(env: &Environment, statement: &str) -> sqlx::Result<Value> {
     while let Some(result) = results.next().await {
         match result? {
             Either::Left(done) => affected += done.rows_affected(),
-            Either::Right(row) if rows.len() < MAX_ROWS => rows.push(values(&row)),
+            Either::Right(row) if rows.len() < MAX_ROWS => rows.push(row_to_json(&row)),
             Either::Right(_) => {}
         }
     }
@@ -56,9 +56,9 @@ async fn query(env: &Environment, statement: &str) -> sqlx::Result<Value> {
 
 /// Converts a row to JSON. All non-null values are strings, because Postgres uses its text format for unprepared
 /// statements.
-fn values(row: &PgRow) -> Value {
-    let value = |at: usize| {
-        let raw: Option<PgValueRef<'_>> = row.try_get_raw(at).ok().filter(|raw: &PgValueRef<'_>| !raw.is_null());
+fn row_to_json(row: &PgRow) -> Value {
+    let value = |index: usize| {
+        let raw: Option<PgValueRef<'_>> = row.try_get_raw(index).ok().filter(|raw: &PgValueRef<'_>| !raw.is_null());
         raw.and_then(|raw| raw.as_str().ok().map(str::to_owned))
     };
     row.columns().iter().map(|column| (column.name().to_owned(), Value::from(value(column.ordinal())))).collect()

@@ -11,8 +11,8 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), Actio
     for name in names {
         let setup = env.state().setup.clone();
         env.replicas.start(name, &setup).await?;
-        let what = Fault::Kill { process: ProcessName::Replica(name.clone()) };
-        env.end_faults(|open| *open == what);
+        let fault = Fault::Kill { process: ProcessName::Replica(name.clone()) };
+        env.end_faults(|active| *active == fault);
         env.sync_clocks(name).await?;
         super::time::catch_up(env, name).await?;
     }

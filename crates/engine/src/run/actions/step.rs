@@ -6,6 +6,9 @@
 //! Several replicas move in rounds, one move each. A move ends before the next one begins, except that jobs which begin
 //! one after the other run side by side. So do the timeouts of requests for the lock that do not reach their store,
 //! because they would add up. The replicas that wait for the lock take their turns after each round.
+//!
+//! Terms: a *gate* is a point at which an attempt stops until the lab lets it pass. A *turn* is one replica's move in a
+//! round. In *lockstep*, the run must be quiescent before the next move (see [`lockstep`]).
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -21,9 +24,9 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{StreamExt, TryStreamExt};
 use tokio::time::{Instant, sleep};
 
-use super::pass::{GateStop, gate_of, pass};
+use super::pass::{GateStop, pass, unpassed_gate_stop};
 use super::pass_lease::{leases_ms, skip_time};
-use super::waiters::{self, NOTICE_LIMIT};
+use super::waiters::{self, NOTICE_TIMEOUT};
 use crate::clock::now_us;
 use crate::protocol::control::ControlMessage;
 use crate::run::adapters::wait_for_hang;
@@ -33,9 +36,9 @@ use crate::run::lockstep;
 use crate::run::state::{AttemptState, ReplicaState, RunState, SHORT_WAIT_MS};
 
 /// How long a replica may take to reach its next stop.
-const MOVE_LIMIT: Duration = Duration::from_secs(20);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a single move waits for an answer that a fault or a busy lock may be holding back.
-const BLOCKED_LIMIT_MS: u64 = 400;
+const BLOCKED_TIMEOUT_MS: u64 = 400;
 
 pub(super) async fn run(env: &Environment, names: &[String], until: Option<Milestone>) -> Result<(), ActionError> {
     let steppers = names.iter().map(|name| ReplicaStepper::new(env, name, until)).collect::<Result<Vec<_>, _>>()?;
@@ -47,22 +50,22 @@ pub(super) async fn run(env: &Environment, names: &[String], until: Option<Miles
 }
 
 async fn take_turns(env: &Environment, mut steppers: Vec<ReplicaStepper<'_>>) -> Result<(), ActionError> {
-    let mut moved_at = Instant::now();
+    let mut last_move_at = Instant::now();
     while let Some(first) = steppers.iter().find(|stepper| !stepper.is_done) {
-        if moved_at.elapsed() > MOVE_LIMIT {
+        if last_move_at.elapsed() > MOVE_TIMEOUT {
             return Err(first.timeout_error());
         }
         let has_moved = run_round(env, &mut steppers).await?;
         waiters::take_turns(env).await?;
         if has_moved {
-            moved_at = Instant::now();
+            last_move_at = Instant::now();
             continue;
         }
         for stepper in &mut steppers {
             stepper.is_done |= stepper.would_wait_too_long();
         }
         if steppers.iter().any(|stepper| !stepper.is_done) {
-            sleep(waiters::PAUSE).await;
+            sleep(waiters::ROUND_INTERVAL).await;
         }
     }
     if steppers.iter().all(|stepper| stepper.setup.is_in_lockstep()) {
@@ -78,36 +81,39 @@ async fn take_turns(env: &Environment, mut steppers: Vec<ReplicaStepper<'_>>) ->
 
 /// Returns whether any replica had a move.
 async fn run_round(env: &Environment, steppers: &mut [ReplicaStepper<'_>]) -> Result<bool, ActionError> {
+    // Plan one move for each replica. A replica without a move is done, unless it waits for the lock.
     let mut turns = Vec::new();
     for stepper in steppers.iter_mut().filter(|stepper| !stepper.is_done) {
         stepper.is_done = stepper.until.is_none();
-        match stepper.next().await? {
+        match stepper.next_move().await? {
             Some(pending) => turns.push((stepper, pending)),
             None => stepper.is_done |= !waiters::is_waiter(env, stepper.name),
         }
     }
     let has_moves = !turns.is_empty();
-    let mut working = Vec::new();
-    let mut timing_out = FuturesUnordered::new();
+    let mut steppers_in_job = Vec::new();
+    let mut turns_timing_out = FuturesUnordered::new();
     let mut has_deferred_wait = false;
     for (index, (stepper, planned)) in turns.into_iter().enumerate() {
+        // Jobs overlap only with other jobs, and requests that time out only with other requests for the lock. Any
+        // other move first waits for them to end.
         if planned.next != NextMove::Run {
-            finish_jobs(std::mem::take(&mut working)).await?;
+            finish_jobs(std::mem::take(&mut steppers_in_job)).await?;
         }
         let is_request_without_lock = planned.is_request_without_lock();
-        while !is_request_without_lock && let Some(wait) = timing_out.try_next().await? {
+        while !is_request_without_lock && let Some(wait) = turns_timing_out.try_next().await? {
             has_deferred_wait |= wait == QuiescenceWait::Deferred;
         }
-        let Some(pending) = (if index == 0 { Some(planned) } else { stepper.recheck(&planned).await? }) else {
-            continue;
-        };
+        let still_pending = if index == 0 { Some(planned) } else { stepper.recheck(&planned).await? };
+        let Some(pending) = still_pending else { continue };
         if pending.next == NextMove::Run {
             stepper.begin_job(pending).await?;
-            working.push(&*stepper);
+            steppers_in_job.push(&*stepper);
             continue;
         }
         let name = stepper.name;
         let may_overlap = is_request_without_lock && (stepper.setup.is_in_lockstep() || stepper.has_only_dead_stores());
+        // Wait for this turn to end. If it only waits for a timeout and may overlap, go on to the next replica instead.
         let mut turn = Box::pin(stepper.take_turn(pending));
         let mut cut_off = pin!(lockstep::wait_until_cut_off(env, name));
         loop {
@@ -116,27 +122,27 @@ async fn run_round(env: &Environment, steppers: &mut [ReplicaStepper<'_>]) -> Re
                     has_deferred_wait = wait? == QuiescenceWait::Deferred;
                     break;
                 }
-                Some(wait) = timing_out.next() => has_deferred_wait |= wait? == QuiescenceWait::Deferred,
+                Some(wait) = turns_timing_out.next() => has_deferred_wait |= wait? == QuiescenceWait::Deferred,
                 () = &mut cut_off, if may_overlap => {
-                    timing_out.push(turn);
+                    turns_timing_out.push(turn);
                     break;
                 }
             }
         }
     }
-    while let Some(wait) = timing_out.try_next().await? {
+    while let Some(wait) = turns_timing_out.try_next().await? {
         has_deferred_wait |= wait == QuiescenceWait::Deferred;
     }
-    if has_deferred_wait && working.is_empty() {
+    if has_deferred_wait && steppers_in_job.is_empty() {
         lockstep::wait_until_quiescent(env).await;
     }
-    finish_jobs(working).await?;
+    finish_jobs(steppers_in_job).await?;
     Ok(has_moves)
 }
 
-async fn finish_jobs(working: Vec<&ReplicaStepper<'_>>) -> Result<(), ActionError> {
-    try_join_all(working.iter().map(|stepper| stepper.wait_for_pending_move())).await?;
-    if let Some(stepper) = working.first().filter(|stepper| stepper.setup.is_in_lockstep()) {
+async fn finish_jobs(steppers_in_job: Vec<&ReplicaStepper<'_>>) -> Result<(), ActionError> {
+    try_join_all(steppers_in_job.iter().map(|stepper| stepper.wait_for_pending_move())).await?;
+    if let Some(stepper) = steppers_in_job.first().filter(|stepper| stepper.setup.is_in_lockstep()) {
         lockstep::wait_until_quiescent(stepper.env).await;
     }
     Ok(())
@@ -146,25 +152,25 @@ async fn wait_for_dropped_retries(env: &Environment) {
     let have_noticed = |run: &RunState| {
         run.replicas.values().all(|replica| !replica.runs() || !replica.has_needless_retry()).then_some(())
     };
-    env.state_watch.until(NOTICE_LIMIT, have_noticed).await;
+    env.state_watch.until(NOTICE_TIMEOUT, have_noticed).await;
 }
 
 /// Waits until the replica has stopped, and returns whether this `step` would move it.
 pub async fn has_move(env: &Environment, name: &str, until: Option<Milestone>) -> Result<bool, ActionError> {
-    Ok(ReplicaStepper::new(env, name, until)?.next().await?.is_some())
+    Ok(ReplicaStepper::new(env, name, until)?.next_move().await?.is_some())
 }
 
 /// The next move of an attempt that has stopped at a gate, or is in a long wait.
 struct PendingMove {
     id: AttemptId,
     attempt: AttemptState,
-    waiting: Option<GateStop>,
+    gate_stop: Option<GateStop>,
     next: NextMove,
 }
 
 impl PendingMove {
     fn gate(&self) -> Option<&Gate> {
-        self.waiting.as_ref().map(|waiting| &waiting.gate)
+        self.gate_stop.as_ref().map(|gate_stop| &gate_stop.gate)
     }
 
     /// Whether the move is a command of a replica that does not have the lock.
@@ -188,13 +194,14 @@ enum MoveStatus {
     NoMove,
 }
 
+/// Moves one replica during a `step` action.
 struct ReplicaStepper<'a> {
     env: &'a Environment,
     name: &'a str,
     until: Option<Milestone>,
     setup: Setup,
     /// The gate of the previous move, if its command got no answer.
-    unanswered_at: Option<Gate>,
+    unanswered_gate: Option<Gate>,
     is_done: bool,
 }
 
@@ -202,7 +209,7 @@ impl<'a> ReplicaStepper<'a> {
     fn new(env: &'a Environment, name: &'a str, until: Option<Milestone>) -> Result<ReplicaStepper<'a>, ActionError> {
         env.check(&Action::Step { replica: name.to_owned(), until })?;
         let setup = env.state().setup.of_replica(name);
-        Ok(ReplicaStepper { env, name, until, setup, unanswered_at: None, is_done: false })
+        Ok(ReplicaStepper { env, name, until, setup, unanswered_gate: None, is_done: false })
     }
 
     /// In lockstep, stops at a command that has to be repeated, because that could go on for as long as the fault lasts.
@@ -213,16 +220,17 @@ impl<'a> ReplicaStepper<'a> {
         }
         let gate = pending.gate().cloned();
         let cannot_skip = gate.is_none() && self.until.is_some() && !env.can_skip_time();
-        if cannot_skip || (gate.is_some() && gate == self.unanswered_at) {
+        if cannot_skip || (gate.is_some() && gate == self.unanswered_gate) {
             self.is_done = true;
             return Ok(QuiescenceWait::Deferred);
         }
-        let unanswered = || env.state_watch.read(|run| run.replicas.get(name).map(|one| one.unanswered));
-        let before = unanswered();
+        let unanswered_count =
+            || env.state_watch.read(|run| run.replicas.get(name).map(|replica| replica.unanswered_count));
+        let unanswered_before = unanswered_count();
         let is_gated_without_lock = gate.is_some() && pending.attempt.progress.granted.is_none();
         let is_request_without_lock = pending.is_request_without_lock();
         self.make_move(pending).await?;
-        let leaves_nothing_in_flight = if unanswered() == before {
+        let leaves_nothing_in_flight = if unanswered_count() == unanswered_before {
             is_gated_without_lock && self.has_no_lock_or_late_messages()
         } else {
             is_request_without_lock && self.has_no_delays_or_held_replies()
@@ -231,7 +239,7 @@ impl<'a> ReplicaStepper<'a> {
         if wait == QuiescenceWait::Done {
             lockstep::wait_until_quiescent(env).await;
         }
-        self.unanswered_at = gate.filter(|_| unanswered() > before);
+        self.unanswered_gate = gate.filter(|_| unanswered_count() > unanswered_before);
         Ok(wait)
     }
 
@@ -239,16 +247,16 @@ impl<'a> ReplicaStepper<'a> {
     fn has_no_lock_or_late_messages(&self) -> bool {
         let is_clear = |run: &RunState| {
             let mut attempts = run.replicas.get(self.name).into_iter().flat_map(|replica| replica.attempts.values());
-            attempts.all(|one| one.progress.granted.is_none())
+            attempts.all(|attempt| attempt.progress.granted.is_none())
                 && run.situation.links().all(|(from, _, link)| from != self.name || link.delay_ms == 0)
         };
         !self.may_be_blocked() && self.env.state_watch.read(is_clear)
     }
 
-    /// Whether the replica waits for the lock, and neither its wait nor a lease ends within [`MOVE_LIMIT`].
+    /// Whether the replica waits for the lock, and neither its wait nor a lease ends within [`MOVE_TIMEOUT`].
     fn would_wait_too_long(&self) -> bool {
         let shortest_ms = leases_ms(&self.env.state().setup).fold(self.setup.acquire_timeout_ms, u64::min);
-        Duration::from_millis(shortest_ms) >= MOVE_LIMIT && waiters::is_waiter(self.env, self.name)
+        Duration::from_millis(shortest_ms) >= MOVE_TIMEOUT && waiters::is_waiter(self.env, self.name)
     }
 
     fn has_only_dead_stores(&self) -> bool {
@@ -260,14 +268,14 @@ impl<'a> ReplicaStepper<'a> {
     /// Whether each request of the replica is either answered at once, or does not reach its store.
     fn has_no_delays_or_held_replies(&self) -> bool {
         self.env.state_watch.read(|run| {
-            let mut own = run.situation.links().filter(|(from, ..)| *from == self.name);
-            own.all(|(_, _, link)| link.delay_ms == 0 && !link.holds_replies)
+            let mut own_links = run.situation.links().filter(|(from, ..)| *from == self.name);
+            own_links.all(|(_, _, link)| link.delay_ms == 0 && !link.holds_replies)
         })
     }
 
     async fn begin_job(&mut self, pending: PendingMove) -> Result<(), ActionError> {
-        self.unanswered_at = None;
-        pending.waiting.into_iter().try_for_each(|waiting| pass(self.env, waiting))?;
+        self.unanswered_gate = None;
+        pending.gate_stop.into_iter().try_for_each(|gate_stop| pass(self.env, gate_stop))?;
         self.env.replicas.flush(self.name).await;
         Ok(())
     }
@@ -277,10 +285,12 @@ impl<'a> ReplicaStepper<'a> {
         if planned.next == NextMove::Retry && !self.setup.is_in_lockstep() {
             wait_for_dropped_retries(self.env).await;
         }
-        Ok(self.next().await?.filter(|pending| pending.next == planned.next))
+        Ok(self.next_move().await?.filter(|pending| pending.next == planned.next))
     }
 
-    async fn next(&self) -> Result<Option<PendingMove>, ActionError> {
+    /// Waits until the replica has stopped, and returns its next move. `None` if it has none, or has reached the
+    /// milestone.
+    async fn next_move(&self) -> Result<Option<PendingMove>, ActionError> {
         let is_at_milestone = |pending: &PendingMove| {
             let is_worth_a_retry = pending.next == NextMove::Retry && pending.attempt.is_outdated;
             !is_worth_a_retry
@@ -289,7 +299,7 @@ impl<'a> ReplicaStepper<'a> {
         // A replay has just seen the run quiescent, so it need not ask the replica again.
         // An earlier turn may have marked a tick as done since, which takes its retry away.
         let has_needless_retry =
-            |run: &RunState| run.replicas.get(self.name).is_some_and(|one| one.has_needless_retry());
+            |run: &RunState| run.replicas.get(self.name).is_some_and(|replica| replica.has_needless_retry());
         let is_state_current = self.env.fast_replay.is_some()
             && self.setup.is_in_lockstep()
             && !self.env.state_watch.read(has_needless_retry);
@@ -307,23 +317,26 @@ impl<'a> ReplicaStepper<'a> {
         // Leaving, beginning an attempt and waiting show nothing, so these moves include the command that follows.
         let includes_command = matches!(pending.next, NextMove::Release | NextMove::Retry | NextMove::Wait);
         let schedule = pending.attempt.progress.schedule().map(str::to_owned);
-        let mut after = self.advance(pending).await?;
-        after = after.filter(|pending| includes_command && pending.attempt.progress.schedule() == schedule.as_deref());
-        if let Some(waiting) = after.take_if(|pending| pending.next == NextMove::Wait && self.env.can_skip_time()) {
-            after = self.advance(waiting).await?;
+        let mut following_move = self.advance(pending).await?;
+        following_move = following_move
+            .filter(|pending| includes_command && pending.attempt.progress.schedule() == schedule.as_deref());
+        if let Some(wait_move) =
+            following_move.take_if(|pending| pending.next == NextMove::Wait && self.env.can_skip_time())
+        {
+            following_move = self.advance(wait_move).await?;
         }
-        if let Some(sending) = after.filter(|pending| matches!(pending.next, NextMove::Send(_)))
+        if let Some(send_move) = following_move.filter(|pending| matches!(pending.next, NextMove::Send(_)))
             && self.until != Some(Milestone::Send)
         {
-            self.advance(sending).await?;
+            self.advance(send_move).await?;
         }
         Ok(())
     }
 
     /// Takes the attempt past its gate or its long wait, and returns the replica's next move.
     async fn advance(&self, pending: PendingMove) -> Result<Option<PendingMove>, ActionError> {
-        match pending.waiting {
-            Some(waiting) => pass(self.env, waiting)?,
+        match pending.gate_stop {
+            Some(gate_stop) => pass(self.env, gate_stop)?,
             None => self.skip_wait(&pending).await?,
         }
         self.wait_for_pending_move().await
@@ -342,7 +355,7 @@ impl<'a> ReplicaStepper<'a> {
             let attempt = run.replicas.get(name)?.attempts.get(&pending.id);
             attempt.is_none_or(|attempt| attempt.long_wait_until_ms != end_ms).then_some(())
         };
-        env.state_watch.until(MOVE_LIMIT, is_over).await.ok_or_else(|| self.timeout_error())
+        env.state_watch.until(MOVE_TIMEOUT, is_over).await.ok_or_else(|| self.timeout_error())
     }
 
     /// Waits until the replica has stopped. Returns `None` if it has no move, or if something holds it up.
@@ -352,16 +365,17 @@ impl<'a> ReplicaStepper<'a> {
             return Ok(self.pending_move_now());
         }
         let may_be_blocked = self.until.is_none() && self.may_be_blocked();
-        let blocked_limit = Duration::from_millis(BLOCKED_LIMIT_MS + self.setup.work_ms.min(SHORT_WAIT_MS));
-        let passed = self.env.state().passed.clone();
-        let once_stopped = |run: &RunState| match move_status(run.replicas.get(self.name)?, &passed) {
+        let blocked_limit = Duration::from_millis(BLOCKED_TIMEOUT_MS + self.setup.work_ms.min(SHORT_WAIT_MS));
+        let passed_stops = self.env.state().passed_gate_stops.clone();
+        let move_once_stopped = |run: &RunState| match move_status(run.replicas.get(self.name)?, &passed_stops) {
             MoveStatus::Busy => None,
             // A holder whose lease is over goes on to its release without waiting for the sink.
             MoveStatus::Ready(pending) if pending.attempt.awaits_sink() && !may_be_blocked => None,
             MoveStatus::Ready(pending) => Some(Some(*pending)),
             MoveStatus::NoMove => Some(None),
         };
-        match self.env.state_watch.until(if may_be_blocked { blocked_limit } else { MOVE_LIMIT }, once_stopped).await {
+        let limit = if may_be_blocked { blocked_limit } else { MOVE_TIMEOUT };
+        match self.env.state_watch.until(limit, move_once_stopped).await {
             Some(pending) => Ok(pending),
             None if may_be_blocked => Ok(None),
             None => Err(self.timeout_error()),
@@ -369,8 +383,8 @@ impl<'a> ReplicaStepper<'a> {
     }
 
     fn pending_move_now(&self) -> Option<PendingMove> {
-        let passed = self.env.state().passed.clone();
-        self.env.state_watch.read(|run| match move_status(run.replicas.get(self.name)?, &passed) {
+        let passed_stops = self.env.state().passed_gate_stops.clone();
+        self.env.state_watch.read(|run| match move_status(run.replicas.get(self.name)?, &passed_stops) {
             MoveStatus::Ready(pending) => Some(*pending),
             MoveStatus::Busy | MoveStatus::NoMove => None,
         })
@@ -384,13 +398,13 @@ impl<'a> ReplicaStepper<'a> {
     fn timeout_error(&self) -> ActionError {
         let name = self.name;
         ActionError::Inconclusive(format!(
-            "{name} is still waiting after {MOVE_LIMIT:?}; end the fault that holds it up"
+            "{name} is still waiting after {MOVE_TIMEOUT:?}; end the fault that holds it up"
         ))
     }
 }
 
-fn move_status(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> MoveStatus {
-    if !replica.fired.is_empty() {
+fn move_status(replica: &ReplicaState, passed_stops: &BTreeMap<AttemptId, u64>) -> MoveStatus {
+    if !replica.pending_slots.is_empty() {
         return MoveStatus::Busy;
     }
     let plans_retry =
@@ -401,13 +415,13 @@ fn move_status(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Mov
         return if replica.retries.is_empty() { MoveStatus::NoMove } else { MoveStatus::Busy };
     };
     let progress = &attempt.progress;
-    let waiting = gate_of(id, attempt, passed);
-    if waiting.is_none() && attempt.long_wait_until_ms.is_none() {
+    let gate_stop = unpassed_gate_stop(id, attempt, passed_stops);
+    if gate_stop.is_none() && attempt.long_wait_until_ms.is_none() {
         return MoveStatus::Busy;
     }
-    match NextMove::of(progress, waiting.as_ref().map(|waiting| &waiting.gate), plans_retry(attempt)) {
+    match NextMove::of(progress, gate_stop.as_ref().map(|gate_stop| &gate_stop.gate), plans_retry(attempt)) {
         Some(next) => {
-            MoveStatus::Ready(Box::new(PendingMove { id: id.clone(), attempt: attempt.clone(), waiting, next }))
+            MoveStatus::Ready(Box::new(PendingMove { id: id.clone(), attempt: attempt.clone(), gate_stop, next }))
         }
         None => MoveStatus::NoMove,
     }

@@ -11,15 +11,15 @@ use crate::run::state::RunState;
 
 pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
-        let what = Fault::Terminate { replica: name.clone() };
-        let asked_us = now_us();
+        let fault = Fault::Terminate { replica: name.clone() };
+        let requested_us = now_us();
         let terminated = backends::terminate_replica(env, name).await?;
         // A script must know if its fault has missed. A learner sees that.
         if terminated == 0 && !env.state_watch.read(RunState::is_interactive) {
             return Err(ActionError::Inconclusive(format!("{name} has no Postgres connection to terminate")));
         }
-        env.begin_fault(what.clone(), asked_us, Some(now_us()));
-        env.end_faults(|open| *open == what);
+        env.begin_fault(fault.clone(), requested_us, Some(now_us()));
+        env.end_faults(|active| *active == fault);
     }
     Ok(())
 }

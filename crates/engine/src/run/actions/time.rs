@@ -11,7 +11,7 @@ use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 
-const TIME_LIMIT: Duration = Duration::from_secs(10);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActionError> {
     if env.is_live() {
@@ -33,15 +33,15 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActionError
 pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActionError> {
     let Some(time_ms) = scripted_ms(env).filter(|_| env.runs(name)) else { return Ok(()) };
     env.replicas.send_control(name, ControlMessage::Time { time_ms })?;
-    let fired = env.state_watch.until(TIME_LIMIT, |run| {
+    let confirmed = env.state_watch.until(CONFIRM_TIMEOUT, |run| {
         run.replicas
             .get(name)
             .is_none_or(|replica| !replica.is_ready() || replica.time_ms == Some(time_ms))
             .then_some(())
     });
-    fired.await.ok_or_else(|| {
+    confirmed.await.ok_or_else(|| {
         ActionError::Inconclusive(format!(
-            "replica {name} did not confirm the new simulated time within {TIME_LIMIT:?}"
+            "replica {name} did not confirm the new simulated time within {CONFIRM_TIMEOUT:?}"
         ))
     })
 }
@@ -54,16 +54,16 @@ pub(super) fn now_ms(env: &Environment) -> i64 {
 pub(super) fn remember_kill(env: &Environment, name: &str) {
     let now_ms = now_ms(env);
     let schedules = env.state().setup.schedules.clone();
-    env.state().killed.insert(name.to_owned(), (now_ms, schedules));
+    env.state().killed_replicas.insert(name.to_owned(), (now_ms, schedules));
 }
 
 /// Makes a restarted replica apply the misfire rules to the slots that it missed while it was down. Skips schedules
 /// whose interval is set by `every_s`, and schedules that changed during the downtime.
 pub(super) async fn catch_up(env: &Environment, name: &str) -> Result<(), ActionError> {
-    let Some((since_ms, before)) = env.state().killed.remove(name) else { return Ok(()) };
+    let Some((since_ms, schedules_at_kill)) = env.state().killed_replicas.remove(name) else { return Ok(()) };
     let catalog = env.state().catalog.clone();
     let is_unchanged = |old: &Schedule| catalog.iter().any(|new| new.has_same_timer(old));
-    let schedules: Vec<String> = before.into_iter().filter(is_unchanged).map(|old| old.name).collect();
+    let schedules: Vec<String> = schedules_at_kill.into_iter().filter(is_unchanged).map(|old| old.name).collect();
     if !schedules.is_empty() {
         env.replicas.send_control(name, ControlMessage::CatchUp { schedules, since_ms })?;
     }

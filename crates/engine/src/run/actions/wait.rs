@@ -32,11 +32,11 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
     if !info.has_lease && states.contains(&LockState::Expired) {
         // This strategy has no lease to wait for. Instead, sleep for the longest `lease_ms` among the replicas with an
         // unfinished slot.
-        let leases = env.state_watch.read(|state| {
-            let replicas = state.replicas.iter().filter(|(_, replica)| replica.has_next());
+        let longest_lease_ms = env.state_watch.read(|state| {
+            let replicas = state.replicas.iter().filter(|(_, replica)| replica.has_pending_attempt());
             replicas.map(|(name, _)| setup.of_replica(name).lease_ms).max()
         });
-        sleep(Duration::from_millis(leases.unwrap_or(setup.lease_ms).min(limit_ms))).await;
+        sleep(Duration::from_millis(longest_lease_ms.unwrap_or(setup.lease_ms).min(limit_ms))).await;
         return Ok(());
     }
     let lock = env.observed_lock()?;
@@ -79,25 +79,28 @@ async fn wait_for_event(
 ) -> Result<(), ActionError> {
     let deadline = Instant::now() + Duration::from_millis(limit_ms);
     let mut log = env.recorder.log();
-    let (mut seen, mut found) = (0, 0);
+    let (mut last_seq, mut match_count) = (0, 0);
     loop {
         let mut changed = log.changed();
-        for event in log.after(seen) {
-            found += u64::from(pattern.matches(&event));
-            if found >= count {
+        for event in log.after(last_seq) {
+            match_count += u64::from(pattern.matches(&event));
+            if match_count >= count {
                 return Ok(());
             }
-            seen = event.seq;
+            last_seq = event.seq;
         }
-        let newest = env.recorder.log();
-        if !std::sync::Arc::ptr_eq(&log, &newest) {
-            (log, seen, found) = (newest, 0, 0);
+        let current_log = env.recorder.log();
+        if !std::sync::Arc::ptr_eq(&log, &current_log) {
+            (log, last_seq, match_count) = (current_log, 0, 0);
             continue;
         }
         if !matches!(timeout_at(deadline, changed.changed()).await, Ok(Ok(()))) {
-            let of = pattern.replica.as_deref().map_or(String::new(), |name| format!(" of {name}"));
-            let what = if count == 1 { "no".to_owned() } else { format!("only {found} of {count}") };
-            return Err(ActionError::timed_out(format!("there was {what} {}{of} within {limit_ms} ms", pattern.kind)));
+            let of_replica = pattern.replica.as_deref().map_or(String::new(), |name| format!(" of {name}"));
+            let how_many = if count == 1 { "no".to_owned() } else { format!("only {match_count} of {count}") };
+            return Err(ActionError::timed_out(format!(
+                "there was {how_many} {}{of_replica} within {limit_ms} ms",
+                pattern.kind
+            )));
         }
     }
 }

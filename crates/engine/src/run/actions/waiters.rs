@@ -16,9 +16,9 @@ use crate::run::lockstep;
 use crate::run::state::{ObservedLock, RunState};
 
 /// How long another process may take to notice a mark, a closed connection or its turn.
-pub(super) const NOTICE_LIMIT: Duration = Duration::from_secs(2);
+pub(super) const NOTICE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two rounds of turns, in a step that really waits.
-pub(super) const PAUSE: Duration = Duration::from_millis(50);
+pub(super) const ROUND_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Gives each waiter one turn, and waits until the run is quiescent.
 pub(super) async fn take_turns(env: &Environment) -> Result<(), ActionError> {
@@ -35,7 +35,7 @@ pub(super) async fn take_turns(env: &Environment) -> Result<(), ActionError> {
 /// Gives the waiters turns for as long as a step really waits, for example for one of them.
 pub(super) async fn keep_taking_turns(env: &Environment) -> Result<Infallible, ActionError> {
     loop {
-        sleep(PAUSE).await;
+        sleep(ROUND_INTERVAL).await;
         ask_in_turn(env, &env.replicas.names()).await?;
     }
 }
@@ -63,11 +63,11 @@ async fn ask_in_turn(env: &Environment, names: &[String]) -> Result<(), ActionEr
 async fn give_turn(env: &Environment, id: &AttemptId) -> Result<(), ActionError> {
     let progress = |run: &RunState| {
         let attempt = run.replicas.get(&id.replica)?.attempts.get(id)?;
-        Some((attempt.sent, attempt.is_waiting, attempt.at.len()))
+        Some((attempt.sent_commands, attempt.is_waiting, attempt.gate_stops.len()))
     };
     let before = env.state_watch.read(progress);
     env.replicas.send_control(&id.replica, ControlMessage::Pass { attempt: id.clone(), gate: None })?;
-    env.state_watch.until(NOTICE_LIMIT, |run| (progress(run) != before).then_some(())).await;
+    env.state_watch.until(NOTICE_TIMEOUT, |run| (progress(run) != before).then_some(())).await;
     Ok(())
 }
 
@@ -80,25 +80,27 @@ pub(super) fn reaches_all(env: &Environment, name: &str, setup: &Setup) -> bool 
 /// Postgres frees the lock of a closed session a moment after the close. Asking earlier would be a race.
 pub(super) async fn wait_for_closed_sessions(env: &Environment, name: &str, setup: &Setup) -> Result<(), ActionError> {
     let info = setup.info(&setup.strategy);
-    if !info.is_some_and(|info| !info.has_lease && info.lock_at.binding().is_some()) || !reaches_all(env, name, setup) {
+    let lock_ends_with_session = info.is_some_and(|info| !info.has_lease && info.lock_at.binding().is_some());
+    if !lock_ends_with_session || !reaches_all(env, name, setup) {
         return Ok(());
     }
     // Behind a fault, the close itself may be stuck.
-    if env.state_watch.read(|run| run.situation.links().any(|(_, to, link)| to != Endpoint::Bank && !link.passes()))
-        && setup.is_in_lockstep()
-    {
+    let has_blocked_store_link =
+        |run: &RunState| run.situation.links().any(|(_, to, link)| to != Endpoint::Bank && !link.passes());
+    if env.state_watch.read(has_blocked_store_link) && setup.is_in_lockstep() {
         return Ok(());
     }
     env.observer.read_now().await?;
     let has_no_orphan = |run: &RunState| {
         let mut attempts = run.replicas.values().flat_map(|replica| replica.attempts.values());
-        let has_holder = attempts.any(|one| one.progress.granted.is_some() && one.progress.finished.is_none());
+        let has_holder =
+            attempts.any(|attempt| attempt.progress.granted.is_some() && attempt.progress.finished.is_none());
         // A waiter that is paused gets the lock without hearing of it.
-        let is_paused = |owner: &AttemptId| run.replicas.get(&owner.replica).is_some_and(|one| one.is_paused());
+        let is_paused = |owner: &AttemptId| run.replicas.get(&owner.replica).is_some_and(|replica| replica.is_paused());
         let is_orphan =
             |lock: &ObservedLock| lock.state == LockState::Held && !lock.owner.as_ref().is_some_and(is_paused);
         (has_holder || !run.locks.values().any(is_orphan)).then_some(())
     };
-    env.state_watch.until(NOTICE_LIMIT, has_no_orphan).await;
+    env.state_watch.until(NOTICE_TIMEOUT, has_no_orphan).await;
     Ok(())
 }

@@ -29,23 +29,26 @@ const LAST_BYTE: isize = 4 * LOGGED_CHARS as isize;
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Observes one Redis node until the task is aborted, and reconnects after an outage. Calls `on_change` with each
-/// changed key and its keyspace event. Drops `subscribing` once the first subscription is active.
+/// changed key and its keyspace event. Drops `subscription_guard` once the first subscription is active.
 pub(super) async fn observe(
     arena: Arc<Arena>,
     node: u8,
     recorder: Recorder,
     on_change: impl Fn(&str, &str),
-    subscribing: mpsc::Sender<()>,
+    subscription_guard: mpsc::Sender<()>,
 ) {
-    let mut subscribing = Some(subscribing);
-    let mut known = BTreeSet::new();
-    let mut is_reported = false;
+    let mut subscription_guard = Some(subscription_guard);
+    let mut existing_keys = BTreeSet::new();
+    let mut is_loss_reported = false;
     loop {
-        if let Err(error) = follow(&arena, node, &recorder, &on_change, &mut subscribing, &mut known).await {
+        if let Err(error) =
+            observe_until_disconnected(&arena, node, &recorder, &on_change, &mut subscription_guard, &mut existing_keys)
+                .await
+        {
             tracing::debug!(node, %error, "cannot watch the keys of a Redis node; retrying");
             // No fault can stop a shared store, and nobody watches its process.
             let is_down = matches!(&error, LabError::Redis(error) if error.is_io_error() && !error.is_timeout());
-            if is_down && arena.store(Endpoint::Postgres).is_none() && !std::mem::replace(&mut is_reported, true) {
+            if is_down && arena.store(Endpoint::Postgres).is_none() && !std::mem::replace(&mut is_loss_reported, true) {
                 lab_failure::note(&recorder, format!("the shared {} was lost: {error}", Endpoint::Redis(node)));
             }
         }
@@ -55,20 +58,20 @@ pub(super) async fn observe(
 
 /// Observes a node until the connection is lost. First reads all known keys again: a restarted node has lost its memory
 /// and sends no notifications about that.
-async fn follow(
+async fn observe_until_disconnected(
     arena: &Arena,
     node: u8,
     recorder: &Recorder,
     on_change: &impl Fn(&str, &str),
-    subscribing: &mut Option<mpsc::Sender<()>>,
-    known: &mut BTreeSet<String>,
+    subscription_guard: &mut Option<mpsc::Sender<()>>,
+    existing_keys: &mut BTreeSet<String>,
 ) -> Result<(), LabError> {
     let mut subscription = arena.redis_client(node)?.get_async_pubsub().await?;
     subscription.psubscribe(format!("__keyspace@*__:{}", arena.key_pattern())).await?;
-    let mut reading = arena.connect_redis(node).await?;
-    subscribing.take();
-    for key in std::mem::take(known) {
-        read(&mut reading, node, &key, recorder, known).await?;
+    let mut connection = arena.connect_redis(node).await?;
+    subscription_guard.take();
+    for key in std::mem::take(existing_keys) {
+        read(&mut connection, node, &key, recorder, existing_keys).await?;
         // Pass an empty event name, because it is unknown what happened to the key.
         on_change(&key, "");
     }
@@ -78,7 +81,7 @@ async fn follow(
             let event: String = message.get_payload().unwrap_or_default();
             // A learner's script can change its key without end, so its run logs the key after each step instead.
             if arena.sandbox().is_none() {
-                read(&mut reading, node, key, recorder, known).await?;
+                read(&mut connection, node, key, recorder, existing_keys).await?;
             }
             on_change(key, &event);
         }
@@ -86,20 +89,20 @@ async fn follow(
     Ok(())
 }
 
-/// Reads a key from Redis and logs its value and TTL. Updates `known`, the set of existing keys.
+/// Reads a key from Redis and logs its value and TTL. Updates `existing_keys`.
 pub(in crate::run) async fn read(
-    reading: &mut MultiplexedConnection,
+    connection: &mut MultiplexedConnection,
     node: u8,
     key: &str,
     recorder: &Recorder,
-    known: &mut BTreeSet<String>,
+    existing_keys: &mut BTreeSet<String>,
 ) -> Result<(), LabError> {
     let before_us = clock::now_us();
     let read = redis::pipe()
         .exists(key)
         .getrange(key, 0, LAST_BYTE)
         .pttl(key)
-        .query_async::<(bool, Vec<u8>, i64)>(reading)
+        .query_async::<(bool, Vec<u8>, i64)>(connection)
         .await;
     let after_us = clock::now_us();
     match read {
@@ -108,8 +111,8 @@ pub(in crate::run) async fn read(
             let value = (exists && pttl_ms != NO_SUCH_KEY)
                 .then(|| crate::text::shortened(&String::from_utf8_lossy(&bytes), LOGGED_CHARS));
             match value {
-                Some(_) => known.insert(key.to_owned()),
-                None => known.remove(key),
+                Some(_) => existing_keys.insert(key.to_owned()),
+                None => existing_keys.remove(key),
             };
             let kind = Kind::Key { key: key.to_owned(), value, pttl_ms };
             recorder.record(before_us, Some(after_us), Source::Store(Endpoint::Redis(node)), kind);

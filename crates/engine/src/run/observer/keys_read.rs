@@ -22,7 +22,7 @@ use crate::clock;
 use crate::error::LabError;
 
 /// The timeout for a read from a store. Long enough for a busy machine.
-const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause before a node that did not answer is asked again.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
@@ -67,9 +67,9 @@ enum NodeReply {
 pub(super) struct ReadResult {
     pub(super) readings: Vec<Reading>,
     /// When to poll the locks again if no notification arrives first.
-    pub(super) again: Option<Instant>,
+    pub(super) next_poll: Option<Instant>,
     /// False if a node that should be running did not answer in time.
-    pub(super) whole: bool,
+    pub(super) is_complete: bool,
 }
 
 pub(super) struct KeyReader {
@@ -81,7 +81,7 @@ pub(super) struct KeyReader {
     pool: PgPool,
     expired: Arc<ExpiredKeys>,
     connections: BTreeMap<u8, MultiplexedConnection>,
-    seen: BTreeMap<(u8, LockName), CachedKey>,
+    cached_keys: BTreeMap<(u8, LockName), CachedKey>,
     epochs: BTreeMap<LockName, i64>,
     /// When each held lock will expire.
     held_until: BTreeMap<LockName, Option<Instant>>,
@@ -97,56 +97,56 @@ impl KeyReader {
             pool,
             expired,
             connections: BTreeMap::new(),
-            seen: BTreeMap::new(),
+            cached_keys: BTreeMap::new(),
             epochs: BTreeMap::new(),
             held_until: BTreeMap::new(),
             states: BTreeMap::new(),
         }
     }
 
-    /// Reads the locks from Redis nodes 1 to `nodes`. Skips the paused stores in `stopped`, which cannot reply.
+    /// Reads the locks from Redis nodes 1 to `nodes`. Skips the `paused_stores`, which cannot reply.
     pub(super) async fn read(
         &mut self,
-        known: &[LockName],
+        known_locks: &[LockName],
         (nodes, quorum): (u8, u8),
-        stopped: &BTreeSet<Endpoint>,
+        paused_stores: &BTreeSet<Endpoint>,
     ) -> ReadResult {
-        if known.is_empty() {
-            return ReadResult { readings: Vec::new(), again: None, whole: true };
+        if known_locks.is_empty() {
+            return ReadResult { readings: Vec::new(), next_poll: None, is_complete: true };
         }
         let before_us = clock::now_us();
-        let keys: Arc<[String]> = known.iter().map(|lock| self.key_of(lock)).collect();
-        let mut asked = JoinSet::new();
-        let (mut silent, mut whole) = (false, true);
+        let keys: Arc<[String]> = known_locks.iter().map(|lock| self.key_of(lock)).collect();
+        let mut requests = JoinSet::new();
+        let (mut has_silent_node, mut is_complete) = (false, true);
         for node in 1..=nodes {
-            if stopped.contains(&Endpoint::Redis(node)) {
-                silent = true;
+            if paused_stores.contains(&Endpoint::Redis(node)) {
+                has_silent_node = true;
                 continue;
             }
             let (arena, keys, connection) = (self.arena.clone(), keys.clone(), self.connections.remove(&node));
-            asked.spawn(async move { (node, ask(&arena, node, connection, &keys).await) });
+            requests.spawn(async move { (node, read_node(&arena, node, connection, &keys).await) });
         }
-        while let Some(answer) = asked.join_next().await {
+        while let Some(answer) = requests.join_next().await {
             match answer {
-                Ok((node, NodeReply::Values(connection, began, values))) => {
+                Ok((node, NodeReply::Values(connection, started_at, values))) => {
                     self.connections.insert(node, connection);
-                    self.take(node, known, began, values);
+                    self.update_cache(node, known_locks, started_at, values);
                 }
-                Ok((_, NodeReply::Silent)) => (silent, whole) = (true, false),
+                Ok((_, NodeReply::Silent)) => (has_silent_node, is_complete) = (true, false),
                 Ok((node, NodeReply::Down)) => {
-                    self.seen.retain(|(of, _), _| *of != node);
-                    silent = true;
+                    self.cached_keys.retain(|(cached_node, _), _| *cached_node != node);
+                    has_silent_node = true;
                 }
                 Err(error) => tracing::error!(%error, "the task that reads locks from a Redis node failed"),
             }
         }
-        if self.has_epochs && !stopped.contains(&Endpoint::Postgres) {
-            self.read_epochs(known).await;
+        if self.has_epochs && !paused_stores.contains(&Endpoint::Postgres) {
+            self.read_epochs(known_locks).await;
         }
         let after_us = clock::now_us();
         let readings: Vec<Reading> =
-            known.iter().map(|lock| self.reading(lock, nodes, quorum, (before_us, after_us))).collect();
-        ReadResult { readings, again: silent.then(|| Instant::now() + RETRY_DELAY), whole }
+            known_locks.iter().map(|lock| self.build_reading(lock, nodes, quorum, (before_us, after_us))).collect();
+        ReadResult { readings, next_poll: has_silent_node.then(|| Instant::now() + RETRY_DELAY), is_complete }
     }
 
     fn key_of(&self, lock: &str) -> String {
@@ -154,23 +154,29 @@ impl KeyReader {
         own_key.unwrap_or_else(|| format!("{}{}{lock}", self.arena.key_prefix(), Param::KEY))
     }
 
-    fn take(&mut self, node: u8, known: &[LockName], began: Instant, values: Vec<(Option<String>, i64)>) {
-        for (lock, (value, pttl_ms)) in known.iter().zip(values) {
-            let place = (node, lock.clone());
+    fn update_cache(
+        &mut self,
+        node: u8,
+        known_locks: &[LockName],
+        started_at: Instant,
+        values: Vec<(Option<String>, i64)>,
+    ) {
+        for (lock, (value, pttl_ms)) in known_locks.iter().zip(values) {
+            let cache_key = (node, lock.clone());
             match value {
                 Some(token) => {
-                    let expires = u64::try_from(pttl_ms).ok().map(|ms| began + Duration::from_millis(ms));
-                    self.seen.insert(place, CachedKey { token, expires });
+                    let expires = u64::try_from(pttl_ms).ok().map(|ms| started_at + Duration::from_millis(ms));
+                    self.cached_keys.insert(cache_key, CachedKey { token, expires });
                 }
-                None => drop(self.seen.remove(&place)),
+                None => drop(self.cached_keys.remove(&cache_key)),
             }
         }
     }
 
     /// Reads each lock's fencing token (epoch) from Postgres. If Postgres is down, keeps the last known values.
-    async fn read_epochs(&mut self, known: &[LockName]) {
-        let ask = sqlx::query("select name, epoch from lock_epochs where name = any($1)").bind(known);
-        if let Ok(Ok(rows)) = timeout(ANSWER_LIMIT, ask.fetch_all(&self.pool)).await {
+    async fn read_epochs(&mut self, known_locks: &[LockName]) {
+        let query = sqlx::query("select name, epoch from lock_epochs where name = any($1)").bind(known_locks);
+        if let Ok(Ok(rows)) = timeout(ANSWER_TIMEOUT, query.fetch_all(&self.pool)).await {
             for row in rows {
                 if let (Ok(name), Ok(epoch)) = (row.try_get("name"), row.try_get("epoch")) {
                     self.epochs.insert(name, epoch);
@@ -179,24 +185,27 @@ impl KeyReader {
         }
     }
 
-    fn reading(&mut self, lock: &LockName, nodes: u8, quorum: u8, (before_us, after_us): (u64, u64)) -> Reading {
+    fn build_reading(&mut self, lock: &LockName, nodes: u8, quorum: u8, (before_us, after_us): (u64, u64)) -> Reading {
         let now = Instant::now();
-        let valid: Vec<&CachedKey> = (1..=nodes)
-            .filter_map(|node| self.seen.get(&(node, lock.clone())))
-            .filter(|seen| seen.expires.is_none_or(|at| at > now))
+        let live_keys: Vec<&CachedKey> = (1..=nodes)
+            .filter_map(|node| self.cached_keys.get(&(node, lock.clone())))
+            .filter(|cached| cached.expires.is_none_or(|at| at > now))
             .collect();
-        let votes = |token: &str| valid.iter().filter(|seen| seen.token == token).count();
-        let holder = valid.iter().map(|seen| seen.token.clone()).find(|token| votes(token) >= usize::from(quorum));
+        let nodes_with_token = |token: &str| live_keys.iter().filter(|cached| cached.token == token).count();
+        let holder = live_keys
+            .iter()
+            .map(|cached| cached.token.clone())
+            .find(|token| nodes_with_token(token) >= usize::from(quorum));
         let (state, expires) = match &holder {
             Some(token) => {
-                let mut ends: Vec<Option<Instant>> =
-                    valid.iter().filter(|seen| seen.token == *token).map(|seen| seen.expires).collect();
+                let mut expiries: Vec<Option<Instant>> =
+                    live_keys.iter().filter(|cached| cached.token == *token).map(|cached| cached.expires).collect();
                 // Sort the keys by expiry, latest first. The lock expires when the `quorum`-th key does, because fewer
                 // than `quorum` keys then remain.
-                ends.sort_by_key(|end| std::cmp::Reverse(end.map_or((1, now), |end| (0, end))));
-                (LockState::Held, ends.get(usize::from(quorum) - 1).copied().flatten())
+                expiries.sort_by_key(|expiry| std::cmp::Reverse(expiry.map_or((1, now), |expiry| (0, expiry))));
+                (LockState::Held, expiries.get(usize::from(quorum) - 1).copied().flatten())
             }
-            None => (self.without_holder(lock, nodes, now), None),
+            None => (self.state_without_holder(lock, nodes, now), None),
         };
         if state == LockState::Held {
             self.held_until.insert(lock.clone(), expires);
@@ -206,7 +215,7 @@ impl KeyReader {
             expires.map(|at| i64::try_from(at.saturating_duration_since(now).as_millis()).unwrap_or(i64::MAX));
         Reading {
             lock: lock.clone(),
-            at: Endpoint::Redis(1),
+            store: Endpoint::Redis(1),
             before_us,
             after_us,
             state,
@@ -220,31 +229,31 @@ impl KeyReader {
     }
 
     /// Decides whether a lock that nobody holds has expired or is simply free.
-    fn without_holder(&self, lock: &LockName, nodes: u8, now: Instant) -> LockState {
+    fn state_without_holder(&self, lock: &LockName, nodes: u8, now: Instant) -> LockState {
         let key = self.key_of(lock);
         match self.states.get(lock) {
             None | Some(LockState::Free) => LockState::Free,
             Some(LockState::Expired) => LockState::Expired,
             Some(LockState::Held) => {
-                let reported = (1..=nodes).any(|node| self.expired.contains(node, &key));
-                let over = self.held_until.get(lock).copied().flatten().is_some_and(|at| at <= now);
-                if reported || over { LockState::Expired } else { LockState::Free }
+                let is_reported_expired = (1..=nodes).any(|node| self.expired.contains(node, &key));
+                let is_past_expiry = self.held_until.get(lock).copied().flatten().is_some_and(|at| at <= now);
+                if is_reported_expired || is_past_expiry { LockState::Expired } else { LockState::Free }
             }
         }
     }
 }
 
 /// Reads the keys from one node. Opens a new connection if there is none or the old one fails.
-async fn ask(arena: &Arena, node: u8, connection: Option<MultiplexedConnection>, keys: &[String]) -> NodeReply {
-    let asked = async {
+async fn read_node(arena: &Arena, node: u8, connection: Option<MultiplexedConnection>, keys: &[String]) -> NodeReply {
+    let read = async {
         if let Some(connection) = connection
-            && let Ok(answer) = values(connection, keys).await
+            && let Ok(answer) = read_values(connection, keys).await
         {
             return Ok(answer);
         }
-        values(arena.connect_redis(node).await?, keys).await
+        read_values(arena.connect_redis(node).await?, keys).await
     };
-    match timeout(ANSWER_LIMIT, asked).await {
+    match timeout(ANSWER_TIMEOUT, read).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => {
             tracing::debug!(node, %error, "the locks could not be read from a Redis node");
@@ -254,26 +263,22 @@ async fn ask(arena: &Arena, node: u8, connection: Option<MultiplexedConnection>,
     }
 }
 
-async fn values(mut connection: MultiplexedConnection, keys: &[String]) -> Result<NodeReply, LabError> {
-    let mut all = redis::pipe();
+async fn read_values(mut connection: MultiplexedConnection, keys: &[String]) -> Result<NodeReply, LabError> {
+    let mut pipeline = redis::pipe();
     for key in keys {
-        all.get(key).pttl(key);
+        pipeline.get(key).pttl(key);
     }
-    let began = Instant::now();
-    let flat: Vec<redis::Value> = all.query_async(&mut connection).await?;
-    let values = flat.chunks(2).map(|pair| {
+    let started_at = Instant::now();
+    let replies: Vec<redis::Value> = pipeline.query_async(&mut connection).await?;
+    let values = replies.chunks(2).map(|pair| {
         let value = pair.first().and_then(|value| redis::from_redis_value_ref::<Option<Vec<u8>>>(value).ok());
         let pttl_ms =
             pair.get(1).and_then(|value| redis::from_redis_value_ref::<i64>(value).ok()).unwrap_or(NO_SUCH_KEY);
         // The key may have expired between `GET` and `PTTL`.
-        (
-            value
-                .flatten()
-                .filter(|_| pttl_ms != NO_SUCH_KEY)
-                .map(|bytes| crate::text::shortened(&crate::wire::printable(&bytes), LOGGED_CHARS)),
-            pttl_ms,
-        )
+        let bytes = value.flatten().filter(|_| pttl_ms != NO_SUCH_KEY);
+        let token = bytes.map(|bytes| crate::text::shortened(&crate::wire::printable(&bytes), LOGGED_CHARS));
+        (token, pttl_ms)
     });
     let values = values.collect();
-    Ok(NodeReply::Values(connection, began, values))
+    Ok(NodeReply::Values(connection, started_at, values))
 }

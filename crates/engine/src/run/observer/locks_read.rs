@@ -18,10 +18,10 @@ use crate::run::state_watch::StateWatch;
 pub(super) const EXPIRY_DELAY: Duration = Duration::from_micros(500);
 
 /// Expiry times computed from a TTL are imprecise. Two that differ by at most this much count as equal.
-const TOLERANCE: Duration = Duration::from_millis(25);
+const EXPIRY_TOLERANCE: Duration = Duration::from_millis(25);
 
 /// Reads rows of the table `locks`.
-pub(super) const LOCKS: &str = "\
+pub(super) const READ_LOCKS_SQL: &str = "\
 select known.name,
        held.token,
        held.owner,
@@ -35,7 +35,7 @@ select known.name,
 
 /// Reads the table `slot_claims`, in which a replica claims one firing of a job. A claim counts as a held lock until
 /// its last heartbeat is older than the lease.
-pub(super) const CLAIMS: &str = "\
+pub(super) const READ_CLAIMS_SQL: &str = "\
 select known.name,
        held.picked_by as token,
        held.owner,
@@ -52,7 +52,8 @@ select known.name,
 pub(super) struct Reading {
     pub(super) lock: LockName,
     /// The store that keeps the lock. For a lock on several Redis nodes, this is the first node.
-    pub(super) at: Endpoint,
+    pub(super) store: Endpoint,
+    /// The read took place between `before_us` and `after_us`.
     pub(super) before_us: u64,
     pub(super) after_us: u64,
     pub(super) state: LockState,
@@ -65,19 +66,19 @@ pub(super) struct Reading {
     pub(super) expires: Option<Instant>,
 }
 
-/// Reads the locks from Postgres. `statement` is [`LOCKS`] or [`CLAIMS`].
+/// Reads the locks from Postgres. `statement` is [`READ_LOCKS_SQL`] or [`READ_CLAIMS_SQL`].
 pub(super) async fn read(
     pool: &PgPool,
     statement: &'static str,
-    known: &[LockName],
+    known_locks: &[LockName],
 ) -> Result<Vec<Reading>, sqlx::Error> {
-    if known.is_empty() {
+    if known_locks.is_empty() {
         return Ok(Vec::new());
     }
     let mut connection = pool.acquire().await?;
     let before_us = clock::now_us();
-    let began = Instant::now();
-    let rows = sqlx::query(statement).bind(known).fetch_all(&mut *connection).await?;
+    let started_at = Instant::now();
+    let rows = sqlx::query(statement).bind(known_locks).fetch_all(&mut *connection).await?;
     let after_us = clock::now_us();
     rows.into_iter()
         .map(|row| {
@@ -91,7 +92,7 @@ pub(super) async fn read(
             let expires = ttl_us.filter(|_| state == LockState::Held).and_then(|us| u64::try_from(us).ok());
             Ok(Reading {
                 lock: row.try_get("name")?,
-                at: Endpoint::Postgres,
+                store: Endpoint::Postgres,
                 before_us,
                 after_us,
                 state,
@@ -100,7 +101,7 @@ pub(super) async fn read(
                 epoch: row.try_get("epoch")?,
                 expires_us: row.try_get("expires_us")?,
                 ttl_us,
-                expires: expires.map(|us| began + Duration::from_micros(us) + EXPIRY_DELAY),
+                expires: expires.map(|us| started_at + Duration::from_micros(us) + EXPIRY_DELAY),
             })
         })
         .collect()
@@ -115,15 +116,15 @@ impl Reading {
     /// Has the lock changed between two readings?
     pub(super) fn differs(&self, other: &Reading) -> bool {
         (self.state, &self.token, &self.owner, self.epoch) != (other.state, &other.token, &other.owner, other.epoch)
-            || (other.state == LockState::Held && (self.expires_us != other.expires_us || self.moved(other)))
+            || (other.state == LockState::Held && (self.expires_us != other.expires_us || self.has_expiry_moved(other)))
     }
 
-    /// Has the expiry time changed? Redis reports only the remaining time, so small differences do not count.
-    fn moved(&self, other: &Reading) -> bool {
+    /// Whether the expiry time has changed. Redis reports only the remaining time, so small differences do not count.
+    fn has_expiry_moved(&self, other: &Reading) -> bool {
         match (self.expires, other.expires) {
             (Some(before), Some(now)) if self.expires_us.is_none() => {
                 let (early, late) = (before.min(now), before.max(now));
-                late - early > TOLERANCE
+                late - early > EXPIRY_TOLERANCE
             }
             (before, now) => before.is_some() != now.is_some(),
         }
@@ -146,6 +147,6 @@ impl Reading {
             epoch: self.epoch.and_then(|epoch| u64::try_from(epoch).ok()),
             ttl_ms: self.ttl_us.filter(|_| self.token.is_some()).map(|us| us.div_euclid(1_000)),
         };
-        recorder.record(self.before_us, Some(self.after_us), Source::Store(self.at), kind);
+        recorder.record(self.before_us, Some(self.after_us), Source::Store(self.store), kind);
     }
 }

@@ -8,30 +8,39 @@ use super::locks_read::Reading;
 use crate::run::state_watch::StateWatch;
 
 /// How long to wait for a replica to report a new token. No report comes if the token was written by a scenario step.
-pub(super) const EVENT_LIMIT: Duration = Duration::from_millis(250);
+pub(super) const TOKEN_REPORT_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Returns the owner of a lock that an adapter took. `before` is the previous reading of the same lock.
-pub(super) fn of_own_lock(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
-    let known = before.filter(|before| before.token == reading.token).and_then(|before| before.owner.clone());
-    known.or_else(|| {
+/// Returns the owner of a lock that an adapter took. `previous` is the last reading of the same lock.
+pub(super) fn owner_of_own_lock(
+    reading: &Reading,
+    previous: Option<&Reading>,
+    state_watch: &StateWatch,
+) -> Option<String> {
+    let known_owner =
+        previous.filter(|previous| previous.token == reading.token).and_then(|previous| previous.owner.clone());
+    known_owner.or_else(|| {
         state_watch.read(|run| Some(run.adapters.owner(&reading.lock, reading.token.as_ref()?)?.to_string()))
     })
 }
 
-/// Returns the owner of a built-in strategy's Redis key. `before` is the previous reading of the same lock. If the key
-/// holds a new token, waits up to [`EVENT_LIMIT`] for the event that shows which attempt sent that token.
-pub(super) async fn of_key(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
+/// Returns the owner of a built-in strategy's Redis key. `previous` is the last reading of the same lock. If the key
+/// holds a new token, waits up to [`TOKEN_REPORT_TIMEOUT`] for the event that shows which attempt sent that token.
+pub(super) async fn owner_of_key(
+    reading: &Reading,
+    previous: Option<&Reading>,
+    state_watch: &StateWatch,
+) -> Option<String> {
     let token = reading.token.as_ref()?;
-    match before.filter(|before| before.token == reading.token) {
-        Some(Reading { owner: Some(known), .. }) => Some(known.clone()),
-        Some(_) => sender(token, Duration::ZERO, state_watch).await,
-        None => sender(token, EVENT_LIMIT, state_watch).await,
+    match previous.filter(|previous| previous.token == reading.token) {
+        Some(Reading { owner: Some(known_owner), .. }) => Some(known_owner.clone()),
+        Some(_) => wait_for_token_sender(token, Duration::ZERO, state_watch).await,
+        None => wait_for_token_sender(token, TOKEN_REPORT_TIMEOUT, state_watch).await,
     }
 }
 
 /// Waits until the log names the attempt that sent `token`. Redis can report a new key before the replica's event about
 /// its command has reached the log.
-async fn sender(token: &str, limit: Duration, state_watch: &StateWatch) -> Option<String> {
+async fn wait_for_token_sender(token: &str, limit: Duration, state_watch: &StateWatch) -> Option<String> {
     let token = Token(token.to_owned());
     state_watch.until(limit, |run| Some(run.owners.get(&token)?.to_string())).await
 }
@@ -51,7 +60,7 @@ mod tests {
         let recorder = Recorder::default();
         let state_watch = StateWatch::new(recorder.clone());
         let mut context = Context::from_waker(Waker::noop());
-        let mut waiting = pin!(sender("t", Duration::from_secs(60), &state_watch));
+        let mut waiting = pin!(wait_for_token_sender("t", Duration::from_secs(60), &state_watch));
         assert!(waiting.as_mut().poll(&mut context).is_pending());
 
         let granted = Kind::Granted {

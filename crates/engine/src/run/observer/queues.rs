@@ -28,10 +28,10 @@ use crate::stores::coordinators::admin::Admin;
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
 const SECOND_US: i64 = 1_000_000;
 /// Two expiry times of a lease count as equal if they differ by less than this.
-const TOLERANCE_US: i64 = 50_000;
+const EXPIRY_TOLERANCE_US: i64 = 50_000;
 
 /// A Lua script that returns the queue and, for each busy worker, its slot, its token and its heartbeat's TTL.
-const QUEUE: &str = "\
+const READ_QUEUE_SCRIPT: &str = "\
 local busy = {}
 for _, worker in ipairs(redis.call('ZRANGE', KEYS[1] .. 'workers', 0, -1)) do
   local slot = redis.call('LINDEX', KEYS[1] .. 'working:' .. worker, 0)
@@ -58,12 +58,13 @@ struct ObservedHolder {
     /// The holder's attempt, if the store records it.
     attempt: Option<String>,
     /// When the lease ends, on the monotonic clock.
-    ends_us: Option<i64>,
+    lease_end_us: Option<i64>,
     /// When the observer first saw that the holder's etcd key or ZooKeeper node was gone.
     gone_us: Option<u64>,
-    /// The revision of a Kubernetes Lease, and the time at which the observer first saw that revision. The time is in
-    /// microseconds on the replicas' lease clock.
-    seen: (i64, i64),
+    /// The latest revision of a Kubernetes Lease.
+    revision: i64,
+    /// When the observer first saw that revision, in microseconds on the replicas' lease clock.
+    revision_seen_us: i64,
 }
 
 impl QueueReader {
@@ -79,19 +80,19 @@ impl QueueReader {
         self.waiting.clear();
     }
 
-    /// Reads the state of the `known` locks. Also returns the time of the next poll, if one is needed.
+    /// Reads the state of the given locks. Also returns the time of the next poll, if one is needed.
     pub(super) async fn read(
         &mut self,
         lock_at: LockAt,
-        known: &[LockName],
+        known_locks: &[LockName],
         watch: &StateWatch,
     ) -> io::Result<(Vec<Reading>, Option<Instant>)> {
-        let at = match lock_at {
+        let store = match lock_at {
             LockAt::Queue => Endpoint::Redis(1),
             LockAt::ZooKeeperQueue => Endpoint::ZooKeeper,
             _ => Endpoint::Etcd,
         };
-        if !watch.read(|run| run.store_runs(at)) {
+        if !watch.read(|run| run.store_runs(store)) {
             return Err(io::ErrorKind::NotConnected.into());
         }
         // Refresh the fencing tokens (epochs) from Postgres. If Postgres is down, keep the last known values.
@@ -102,43 +103,43 @@ impl QueueReader {
             self.epochs = rows.into_iter().collect();
         }
         let before_us = now_us();
-        let schedules: BTreeSet<&str> = known.iter().map(|lock| Job::of_lock(lock).schedule).collect();
+        let schedules: BTreeSet<&str> = known_locks.iter().map(|lock| Job::of_lock(lock).schedule).collect();
         for schedule in schedules {
             // Retry once, because the existing connection is dead if the store has restarted.
-            let waiting = match self.read_schedule(lock_at, at, schedule, watch).await {
+            let waiting = match self.read_schedule(lock_at, store, schedule, watch).await {
                 Ok(waiting) => waiting,
-                Err(_) => self.read_schedule(lock_at, at, schedule, watch).await?,
+                Err(_) => self.read_schedule(lock_at, store, schedule, watch).await?,
             };
             if self.waiting.insert(schedule.to_owned(), waiting.clone()).as_ref() != Some(&waiting) {
                 let row = Some([(WAITING.to_owned(), waiting.into())].into());
                 let kind = Kind::Row { table: WAITING.to_owned(), key: schedule.to_owned(), row };
-                self.recorder.record(before_us, Some(now_us()), Source::Store(at), kind);
+                self.recorder.record(before_us, Some(now_us()), Source::Store(store), kind);
             }
         }
         let after_us = now_us();
         let reading = |lock: &LockName| {
             let holder = self.holders.get(lock).filter(|holder| holder.state != LockState::Free);
-            let ObservedHolder { state, token, attempt, ends_us, .. } = holder.cloned().unwrap_or_default();
+            let ObservedHolder { state, token, attempt, lease_end_us, .. } = holder.cloned().unwrap_or_default();
             let owner = attempt.or_else(|| watch.read(|run| Some(run.owners.get(&Token(token.clone()?))?.to_string())));
-            let (epoch, ttl_us) =
-                (self.epochs.get(lock).copied(), ends_us.map(|ends_us| (ends_us - before_us as i64).max(0)));
+            let epoch = self.epochs.get(lock).copied();
+            let ttl_us = lease_end_us.map(|end_us| (end_us - before_us as i64).max(0));
             Reading {
                 lock: lock.clone(),
-                at,
+                store,
                 before_us,
                 after_us,
                 state,
                 token,
                 owner,
                 epoch,
-                expires_us: ends_us,
+                expires_us: lease_end_us,
                 ttl_us,
                 expires: None,
             }
         };
         let is_held = self.holders.values().any(|holder| holder.state == LockState::Held);
         let may_change = is_held || watch.read(|run| run.has_attempts());
-        Ok((known.iter().map(reading).collect(), may_change.then(|| Instant::now() + POLL_INTERVAL)))
+        Ok((known_locks.iter().map(reading).collect(), may_change.then(|| Instant::now() + POLL_INTERVAL)))
     }
 
     /// Updates the holders of a schedule's locks, and returns the waiting replicas or queued slots. After an error, the
@@ -146,7 +147,7 @@ impl QueueReader {
     async fn read_schedule(
         &mut self,
         lock_at: LockAt,
-        at: Endpoint,
+        store: Endpoint,
         schedule: &str,
         watch: &StateWatch,
     ) -> io::Result<Vec<String>> {
@@ -155,7 +156,7 @@ impl QueueReader {
         }
         let mut admin = match self.admin.take() {
             Some(admin) => admin,
-            None => self.arena.connect_coordinator(at).await?,
+            None => self.arena.connect_coordinator(store).await?,
         };
         let holder = self.holders.entry(schedule.to_owned()).or_default();
         let waiting = match lock_at {
@@ -173,15 +174,20 @@ impl QueueReader {
         };
         let prefix = format!("{}{}{}", self.arena.key_prefix(), Param::KEY, redis_queue::key(schedule, ""));
         let asked_us = now_us() as i64;
-        let read = redis::cmd("EVAL").arg(QUEUE).arg(1).arg(prefix).query_async(&mut redis).await;
-        let (queue, busy): (Vec<String>, Vec<(String, String, i64)>) = read.map_err(io::Error::other)?;
+        let read = redis::cmd("EVAL").arg(READ_QUEUE_SCRIPT).arg(1).arg(prefix).query_async(&mut redis).await;
+        let (queue, busy_workers): (Vec<String>, Vec<(String, String, i64)>) = read.map_err(io::Error::other)?;
         self.redis = Some(redis);
-        self.holders.retain(|lock, _| Job::of_lock(lock).schedule != schedule || busy.iter().any(|one| one.0 == *lock));
-        for (slot, token, left_ms) in busy {
+        self.holders.retain(|lock, _| {
+            Job::of_lock(lock).schedule != schedule || busy_workers.iter().any(|(slot, ..)| slot == lock)
+        });
+        for (slot, token, heartbeat_ttl_ms) in busy_workers {
             let holder = self.holders.entry(slot).or_default();
-            let ends_us = asked_us + left_ms * 1000;
-            holder.ends_us = holder.ends_us.filter(|old| (old - ends_us).abs() < TOLERANCE_US).or(Some(ends_us));
-            holder.state = if left_ms > 0 { LockState::Held } else { LockState::Expired };
+            let lease_end_us = asked_us + heartbeat_ttl_ms * 1000;
+            holder.lease_end_us = holder
+                .lease_end_us
+                .filter(|old| (old - lease_end_us).abs() < EXPIRY_TOLERANCE_US)
+                .or(Some(lease_end_us));
+            holder.state = if heartbeat_ttl_ms > 0 { LockState::Held } else { LockState::Expired };
             holder.token = Some(token);
         }
         Ok(queue.into_iter().rev().collect())
@@ -199,13 +205,14 @@ async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut ObservedHolder, 
     };
     let skipped_ms = SkippedTime::read(arena.folder())?.total_ms;
     let (now_us, skipped_us) = (now_us() as i64, skipped_ms as i64 * 1000);
-    if holder.seen.0 != revision {
-        holder.seen = (revision, now_us + skipped_us);
+    if holder.revision != revision {
+        holder.revision = revision;
+        holder.revision_seen_us = now_us + skipped_us;
     }
-    let ends_us = holder.seen.1 - skipped_us + lease.spec.lease_duration_seconds as i64 * SECOND_US;
-    holder.state = if now_us < ends_us { LockState::Held } else { LockState::Expired };
+    let lease_end_us = holder.revision_seen_us - skipped_us + lease.spec.lease_duration_seconds as i64 * SECOND_US;
+    holder.state = if now_us < lease_end_us { LockState::Held } else { LockState::Expired };
     holder.attempt = lease.attempt().map(str::to_owned);
-    (holder.token, holder.ends_us) = (Some(lease.spec.holder_identity), Some(ends_us));
+    (holder.token, holder.lease_end_us) = (Some(lease.spec.holder_identity), Some(lease_end_us));
     Ok(())
 }
 
@@ -216,27 +223,35 @@ async fn read_waiters(
     holder: &mut ObservedHolder,
     watch: &StateWatch,
 ) -> io::Result<Vec<String>> {
-    let line = admin.line(lock).await?;
+    let queue = admin.line(lock).await?;
     let attempt_of = |token: &String| watch.read(|run| run.owners.get(&Token(token.clone())).cloned());
-    if let Some(first) = line.tokens.first() {
+    if let Some(holder_token) = queue.tokens.first() {
         // etcd rounds the TTL down to seconds, and reports 0 for a lease that has expired but is not yet removed. The
         // earlier estimate of the expiry is more precise, so keep it unless the TTL contradicts it.
-        let earlier = holder.ends_us.filter(|_| holder.token.as_ref() == Some(first));
-        let ends_us = line.seconds_left.map(|seconds| {
+        let earlier_estimate_us = holder.lease_end_us.filter(|_| holder.token.as_ref() == Some(holder_token));
+        let lease_end_us = queue.seconds_left.map(|seconds| {
             let earliest_us = now_us() as i64 + seconds * SECOND_US;
-            earlier.filter(|old| seconds <= 0 || old + TOLERANCE_US >= earliest_us).unwrap_or(earliest_us + SECOND_US)
+            earlier_estimate_us
+                .filter(|old| seconds <= 0 || old + EXPIRY_TOLERANCE_US >= earliest_us)
+                .unwrap_or(earliest_us + SECOND_US)
         });
         // The store knows nothing of the time that a replay has repeated.
-        let early_us = attempt_of(first).and_then(|attempt| watch.read(|run| run.deadlines.of_etcd_lease(&attempt)));
-        let ends_us = early_us.map(u64::cast_signed).or(ends_us);
-        *holder =
-            ObservedHolder { state: LockState::Held, token: Some(first.clone()), ends_us, ..ObservedHolder::default() };
+        let replayed_end_us =
+            attempt_of(holder_token).and_then(|attempt| watch.read(|run| run.deadlines.of_etcd_lease(&attempt)));
+        let lease_end_us = replayed_end_us.map(u64::cast_signed).or(lease_end_us);
+        *holder = ObservedHolder {
+            state: LockState::Held,
+            token: Some(holder_token.clone()),
+            lease_end_us,
+            ..ObservedHolder::default()
+        };
     } else if let Some(token) = &holder.token {
         // etcd and ZooKeeper do not say why a lock entry was removed. Treat the lock as expired unless its holder had
         // released it.
         let gone_us = *holder.gone_us.get_or_insert_with(now_us);
-        let has_resigned = |attempt| watch.read(|run| run.resigned_us.get(&attempt).is_some_and(|us| *us <= gone_us));
-        holder.state = if attempt_of(token).is_none_or(has_resigned) { LockState::Free } else { LockState::Expired };
+        let has_released =
+            |attempt| watch.read(|run| run.release_sent_us.get(&attempt).is_some_and(|us| *us <= gone_us));
+        holder.state = if attempt_of(token).is_none_or(has_released) { LockState::Free } else { LockState::Expired };
     }
-    Ok(line.tokens.iter().skip(1).filter_map(attempt_of).map(|attempt| attempt.replica).collect())
+    Ok(queue.tokens.iter().skip(1).filter_map(attempt_of).map(|attempt| attempt.replica).collect())
 }

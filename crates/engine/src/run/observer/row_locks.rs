@@ -17,7 +17,7 @@ use crate::run::state_watch::StateWatch;
 /// How often a held lock is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-pub(super) const ROWS: &str = "\
+pub(super) const READ_ROW_LOCKS_SQL: &str = "\
 select known.name,
        session.application_name as session,
        published.epoch
@@ -29,7 +29,7 @@ select known.name,
   left join pg_stat_activity as session on session.pid = held.pid
   left join lock_epochs as published on published.name = known.name";
 
-pub(super) const JOBS: &str = "\
+pub(super) const READ_JOB_LOCKS_SQL: &str = "\
 select known.name, session.application_name as session, published.epoch
   from unnest($1::text[]) as known(name)
   left join slot_jobs as locked on locked.slot = known.name and locked.state = 'due'
@@ -40,7 +40,7 @@ select known.name, session.application_name as session, published.epoch
   left join lock_epochs as published on published.name = known.name";
 
 /// Reads advisory locks from `pg_locks`, which splits each 64-bit key into `classid` and `objid`.
-pub(super) const ADVISORY: &str = "\
+pub(super) const READ_ADVISORY_LOCKS_SQL: &str = "\
 select known.name, session.application_name as session, published.epoch
   from unnest($1::text[]) as known(name)
   left join pg_locks as held
@@ -50,29 +50,30 @@ select known.name, session.application_name as session, published.epoch
   left join pg_stat_activity as session on session.pid = held.pid
   left join lock_epochs as published on published.name = known.name";
 
-/// Reads the holders of the `known` row locks or advisory locks by running `statement`. Also returns the time of the
+/// Reads the holders of the given row locks or advisory locks by running `statement`. Also returns the time of the
 /// next poll, if one is needed.
 pub(super) async fn read(
     pool: &PgPool,
     statement: &'static str,
-    known: &[LockName],
+    known_locks: &[LockName],
     state_watch: &StateWatch,
 ) -> Result<(Vec<Reading>, Option<Instant>), sqlx::Error> {
-    if known.is_empty() {
+    if known_locks.is_empty() {
         return Ok((Vec::new(), None));
     }
     let mut connection = pool.acquire().await?;
     let before_us = clock::now_us();
-    let rows = sqlx::query(statement).bind(known).fetch_all(&mut *connection).await?;
+    let rows = sqlx::query(statement).bind(known_locks).fetch_all(&mut *connection).await?;
     let after_us = clock::now_us();
     let mut readings = Vec::new();
     for row in rows {
         let lock: LockName = row.try_get("name")?;
         let session: Option<String> = row.try_get("session")?;
-        let owner = session.as_deref().and_then(|session| state_watch.read(|run| owner(run, &lock, session)));
+        let owner =
+            session.as_deref().and_then(|session| state_watch.read(|run| attempt_of_session(run, &lock, session)));
         readings.push(Reading {
             lock,
-            at: Endpoint::Postgres,
+            store: Endpoint::Postgres,
             before_us,
             after_us,
             state: if session.is_some() { LockState::Held } else { LockState::Free },
@@ -84,15 +85,15 @@ pub(super) async fn read(
             expires: None,
         });
     }
-    let held = readings.iter().any(|reading| reading.state == LockState::Held);
-    let may_change = held || state_watch.read(RunState::has_attempts);
+    let is_any_held = readings.iter().any(|reading| reading.state == LockState::Held);
+    let may_change = is_any_held || state_watch.read(RunState::has_attempts);
     Ok((readings, may_change.then(|| Instant::now() + POLL_INTERVAL)))
 }
 
 /// Maps a Postgres session to its replica, and returns that replica's unfinished attempt for `lock`.
-fn owner(run: &RunState, lock: &LockName, session: &str) -> Option<String> {
+fn attempt_of_session(run: &RunState, lock: &LockName, session: &str) -> Option<String> {
     let session: SessionName = session.parse().ok()?;
-    let replica = run.replicas.get(&session.replica).filter(|of| of.incarnation == session.incarnation)?;
+    let replica = run.replicas.get(&session.replica).filter(|replica| replica.incarnation == session.incarnation)?;
     let mut attempts = replica.attempts.iter().filter(|(_, attempt)| attempt.progress.lock.as_ref() == Some(lock));
     attempts.find(|(_, attempt)| attempt.progress.finished.is_none()).map(|(attempt, _)| attempt.to_string())
 }

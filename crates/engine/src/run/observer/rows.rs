@@ -18,8 +18,8 @@ use crate::clock;
 /// exact time is unknown.
 pub(super) type NewEvent = (u64, Option<u64>, Source, Kind);
 
-/// Makes the notification of each row of `audit` and `ledger` once more.
-pub(super) const EVIDENCE_NOTICES: &str = "
+/// Rebuilds the notification of every row of `audit` and `ledger`, for a listener that may have missed some.
+pub(super) const AUDIT_AND_LEDGER_NOTIFICATIONS_SQL: &str = "
     select jsonb_build_object('table', name, 'key', id::text, 'row', content)::text
     from (select 'audit' as name, id, at, to_jsonb(audit) as content from audit
           union all select 'ledger', id, at, to_jsonb(ledger) from ledger) as evidence
@@ -62,15 +62,15 @@ pub(super) struct RowTracker {
     accepted: HashMap<Slot, u32>,
     /// The table, id and attempt of each row of `audit` and `ledger` that is in the log. After a failover, an id can be
     /// used again.
-    logged: HashSet<(String, String, String)>,
+    logged_rows: HashSet<(String, String, String)>,
 }
 
 impl RowTracker {
     /// Parses one Postgres notification into the events to record.
     pub(super) fn events_of(&mut self, payload: &str) -> Vec<NewEvent> {
         let now_us = clock::now_us();
-        let notice: RowNotification = match serde_json::from_str(payload) {
-            Ok(notice) => notice,
+        let notification: RowNotification = match serde_json::from_str(payload) {
+            Ok(notification) => notification,
             Err(error) => {
                 tracing::error!(%error, payload, "cannot parse a row change notification from Postgres");
                 return Vec::new();
@@ -78,25 +78,28 @@ impl RowTracker {
         };
         let store = Source::Store(Endpoint::Postgres);
         let mut events = Vec::new();
-        if let Some(row) = &notice.row {
+        if let Some(row) = &notification.row {
             let attempt = row.get("attempt").map(Value::to_string).unwrap_or_default();
-            let is_evidence = matches!(notice.table.as_str(), "audit" | "ledger");
-            if is_evidence && !self.logged.insert((notice.table.clone(), notice.key.clone(), attempt)) {
+            let is_audit_or_ledger = matches!(notification.table.as_str(), "audit" | "ledger");
+            if is_audit_or_ledger
+                && !self.logged_rows.insert((notification.table.clone(), notification.key.clone(), attempt))
+            {
                 return events;
             }
             let row = Value::Object(row.clone().into_iter().collect());
-            let event = match notice.table.as_str() {
-                "audit" => audited(row).map(|(at, kind)| (at, store.clone(), kind)),
-                "ledger" => self.settled(row).map(|(at, kind)| (at, Source::Sink(SinkName::Ledger), kind)),
+            let event = match notification.table.as_str() {
+                "audit" => audit_event(row).map(|(at, kind)| (at, store.clone(), kind)),
+                "ledger" => self.ledger_event(row).map(|(at, kind)| (at, Source::Sink(SinkName::Ledger), kind)),
                 _ => None,
             };
             events.extend(event.map(|(at, source, kind)| (monotonic_us(at).min(now_us), Some(now_us), source, kind)));
         }
-        events.push((now_us, None, store, Kind::Row { table: notice.table, key: notice.key, row: notice.row }));
+        let RowNotification { table, key, row } = notification;
+        events.push((now_us, None, store, Kind::Row { table, key, row }));
         events
     }
 
-    fn settled(&mut self, row: Value) -> Option<(DateTime<Utc>, Kind)> {
+    fn ledger_event(&mut self, row: Value) -> Option<(DateTime<Utc>, Kind)> {
         let ledger: LedgerRow = parse(row)?;
         let slot = Slot { schedule: ledger.schedule, fire_ms: ledger.fire_at.timestamp_millis() };
         let nth = self.accepted.entry(slot.clone()).or_default();
@@ -110,7 +113,7 @@ impl RowTracker {
     }
 }
 
-fn audited(row: Value) -> Option<(DateTime<Utc>, Kind)> {
+fn audit_event(row: Value) -> Option<(DateTime<Utc>, Kind)> {
     let audit: AuditRow = parse(row)?;
     let slot = Slot { schedule: audit.schedule, fire_ms: audit.fire_at.timestamp_millis() };
     let kind = Kind::Audited { attempt: audit.attempt, slot, outcome: audit.outcome, epoch: audit.epoch };

@@ -14,15 +14,15 @@ use crate::protocol::session::{POOLER_SETTING, SessionName};
 use crate::wire::{Cursor, postgres};
 
 /// The tags of `Sync` and `Query`. Postgres answers each with `ReadyForQuery`.
-const ENDS_REQUEST: [u8; 2] = *b"SQ";
+const REQUEST_END_TAGS: [u8; 2] = *b"SQ";
 
-/// `number` tells the client from all others of this pooler.
-pub(super) async fn serve(socket: TcpStream, number: u64, postgres: &Upstream, pool: &Pool) -> io::Result<()> {
+/// Logs the client in, and runs its requests in a shared session. `client_id` is unique within this pooler.
+pub(super) async fn serve(socket: TcpStream, client_id: u64, postgres: &Upstream, pool: &Pool) -> io::Result<()> {
     let mut client = PostgresStream::tcp(socket)?;
     let startup = client.first_packet().await?;
     let mut server = PostgresStream::connect(postgres).await?;
     server.write(&startup).await?;
-    let Some((name, key)) = pooled_as(&startup) else { return client.pass_through(server).await };
+    let Some((name, key)) = parse_pool_request(&startup) else { return client.pass_through(server).await };
     let ready = log_in(&mut client, &mut server).await?;
     let session = pool.join(key, server).await;
     client.write(&ready.bytes()).await?;
@@ -36,9 +36,9 @@ pub(super) async fn serve(socket: TcpStream, number: u64, postgres: &Upstream, p
         if message.tag == TERMINATE {
             return Ok(());
         }
-        statements::rename(&mut message, number);
+        statements::rename(&mut message, client_id);
         request.extend(message.bytes());
-        if ENDS_REQUEST.contains(&message.tag) {
+        if REQUEST_END_TAGS.contains(&message.tag) {
             let reply = session.run(&name, std::mem::take(&mut request)).await?;
             client.write(&reply).await?;
         }
@@ -46,7 +46,7 @@ pub(super) async fn serve(socket: TcpStream, number: u64, postgres: &Upstream, p
 }
 
 /// Returns the client's name and its session in the pool. `None` if the client does not ask for the pooler.
-fn pooled_as(startup: &[u8]) -> Option<(String, PoolKey)> {
+fn parse_pool_request(startup: &[u8]) -> Option<(String, PoolKey)> {
     let mut pairs = postgres::startup(&mut Cursor(startup)).ok()??;
     let mut settings = BTreeMap::new();
     while let (Ok(key), Ok(value)) = (pairs.string(), pairs.string()) {

@@ -25,7 +25,7 @@ pub(super) struct Pool {
 
 /// A client's handle of a shared session. The session ends when its last handle is dropped.
 pub(super) struct SharedSession {
-    turns: mpsc::UnboundedSender<PooledRequest>,
+    requests: mpsc::UnboundedSender<PooledRequest>,
 }
 
 struct PooledRequest {
@@ -38,21 +38,21 @@ struct PooledRequest {
 impl Pool {
     /// Returns the session for `key`. If there is none, `connection` becomes that session. Otherwise it is closed.
     pub async fn join(&self, key: PoolKey, mut connection: PostgresStream) -> SharedSession {
-        let turns = {
+        let requests = {
             let mut sessions = self.sessions.lock();
-            match sessions.get(&key).and_then(|turns| turns.upgrade()).filter(|turns| !turns.is_closed()) {
-                Some(turns) => turns,
+            match sessions.get(&key).and_then(|requests| requests.upgrade()).filter(|requests| !requests.is_closed()) {
+                Some(requests) => requests,
                 None => {
-                    let (turns, waiting) = mpsc::unbounded_channel();
-                    sessions.insert(key, turns.downgrade());
-                    tokio::spawn(serve(connection, waiting));
-                    return SharedSession { turns };
+                    let (requests, receiver) = mpsc::unbounded_channel();
+                    sessions.insert(key, requests.downgrade());
+                    tokio::spawn(serve(connection, receiver));
+                    return SharedSession { requests };
                 }
             }
         };
         // A failure means that the connection is closed already.
         _ = connection.write(&encode(TERMINATE, &[])).await;
-        SharedSession { turns }
+        SharedSession { requests }
     }
 }
 
@@ -61,28 +61,28 @@ impl SharedSession {
     pub async fn run(&self, client: &str, request: Vec<u8>) -> io::Result<Vec<u8>> {
         let (reply, replied) = oneshot::channel();
         // If the session has ended, the turn is dropped, and the next line reports that.
-        _ = self.turns.send(PooledRequest { client: client.to_owned(), request, reply });
+        _ = self.requests.send(PooledRequest { client: client.to_owned(), request, reply });
         replied.await.map_err(|_| io::ErrorKind::ConnectionAborted.into())
     }
 
     /// Waits until Postgres has ended the session.
     pub async fn ended(&self) {
-        self.turns.closed().await;
+        self.requests.closed().await;
     }
 }
 
-async fn serve(mut connection: PostgresStream, mut turns: mpsc::UnboundedReceiver<PooledRequest>) -> io::Result<()> {
+async fn serve(mut connection: PostgresStream, mut requests: mpsc::UnboundedReceiver<PooledRequest>) -> io::Result<()> {
     let mut latest_client = String::new();
     loop {
-        let turn = tokio::select! {
-            turn = turns.recv() => turn,
+        let next_request = tokio::select! {
+            next_request = requests.recv() => next_request,
             // Between turns, Postgres sends only notices, and the error with which it closes the connection.
             message = connection.message() => {
                 message?;
                 continue;
             }
         };
-        let Some(PooledRequest { client, request, reply }) = turn else {
+        let Some(PooledRequest { client, request, reply }) = next_request else {
             return connection.write(&encode(TERMINATE, &[])).await;
         };
         // Like PgBouncer, name the session after its latest client. The observer finds a lock's holder by that name.

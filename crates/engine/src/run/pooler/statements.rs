@@ -5,7 +5,7 @@ use super::stream::PostgresMessage;
 
 /// Puts the client's number before the name of the statement that `message` refers to, if any.
 pub(super) fn rename(message: &mut PostgresMessage, client: u64) {
-    let name_at = match (message.tag, message.body.first()) {
+    let name_offset = match (message.tag, message.body.first()) {
         // `Parse` begins with the name. In `Bind`, the portal's name comes first.
         (b'P', _) => Some(0),
         (b'B', _) => message.body.iter().position(|byte| *byte == 0).map(|end| end + 1),
@@ -14,8 +14,8 @@ pub(super) fn rename(message: &mut PostgresMessage, client: u64) {
         _ => None,
     };
     // The unnamed statement must stay unnamed, because only that one may be prepared again.
-    if let Some(at) = name_at.filter(|at| message.body.get(*at).is_some_and(|first| *first != 0)) {
-        message.body.splice(at..at, format!("{client}_").into_bytes());
+    if let Some(offset) = name_offset.filter(|offset| message.body.get(*offset).is_some_and(|first| *first != 0)) {
+        message.body.splice(offset..offset, format!("{client}_").into_bytes());
     }
 }
 

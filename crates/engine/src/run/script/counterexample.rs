@@ -43,7 +43,7 @@ pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
     });
     let payments = slot.and_then(|slot| run.verdict.effects_per_slot.get(slot)).copied().unwrap_or(0);
     let has_overlap = run.verdict.overlaps.iter().any(|finding| finding.certain);
-    let (confirms, holders) = match harm {
+    let (is_confirmed, holders_remark) = match harm {
         Harm::Double => (payments > 1, ""),
         Harm::TwoHolders if has_overlap => (payments > 1, ", and two holders at once"),
         Harm::TwoHolders => (false, ", and one holder at a time"),
@@ -54,7 +54,7 @@ pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
         1 => "1 payment".to_owned(),
         count => format!("{count} payments"),
     };
-    (confirms, format!("The run's log shows {payments} for the tick{holders}."))
+    (is_confirmed, format!("The run's log shows {payments} for the tick{holders_remark}."))
 }
 
 #[cfg(test)]

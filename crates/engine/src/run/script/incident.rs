@@ -39,7 +39,7 @@ pub(super) struct IncidentAttempt {
     pub settled: Option<(EffectAnswer, u64)>,
     /// Whether the attempt gave the lock back because its slot was marked as done.
     is_needless_retry: bool,
-    last_us: u64,
+    last_activity_us: u64,
     /// The sequence numbers of the attempt's events.
     events: BTreeSet<u64>,
 }
@@ -54,10 +54,10 @@ impl Deref for IncidentAttempt {
 
 /// An action that causes a fault, ends one, or changes the set-up.
 pub(super) struct IncidentAction {
-    pub at: u64,
+    pub at_us: u64,
     pub action: Action,
     /// When the fault caused by the action ended.
-    until: u64,
+    until_us: u64,
 }
 
 impl IncidentAction {
@@ -78,7 +78,7 @@ impl IncidentAction {
 
     /// Whether this action, or the fault that it injected, hit the attempt's replica while the attempt was running.
     pub fn disturbs(&self, attempt: &IncidentAttempt) -> bool {
-        let is_during = self.until >= attempt.due_us && attempt.finished_us().is_none_or(|end| self.at <= end);
+        let is_during = self.until_us >= attempt.due_us && attempt.finished_us().is_none_or(|end| self.at_us <= end);
         is_during && self.affects(attempt) && !matches!(self.action, Action::Set(_))
     }
 }
@@ -105,18 +105,24 @@ pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
 /// schedule has not run since the last reset or the last change of strategy or guard.
 pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<RecordedIncident> {
     let (verdict, mut moves) = (judged(events), moves(events));
-    let mut all = current_attempts(events, &moves)?;
-    all.retain(|attempt| attempt.due_slot.schedule == schedule && !attempt.is_needless_retry);
-    let main = main_attempt(&all, &moves, &verdict)?;
-    let attempts = involved(main, &all);
+    let mut all_attempts = current_attempts(events, &moves)?;
+    all_attempts.retain(|attempt| attempt.due_slot.schedule == schedule && !attempt.is_needless_retry);
+    let main = main_attempt(&all_attempts, &moves, &verdict)?;
+    let attempts = involved_attempts(main, &all_attempts);
     let start = attempts.first()?.due_us;
     // If an action such as a kill stopped an attempt for good, use the time of that action as the attempt's end.
-    let stopped_at =
-        |attempt: &IncidentAttempt| moves.iter().find(|one| one.at >= attempt.last_us && one.disturbs(attempt));
-    let end = attempts.iter().map(|attempt| stopped_at(attempt).map_or(attempt.last_us, |one| one.at)).max()?;
-    moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
-    let is_within = |finding: &Finding| attempts.iter().filter(|attempt| attempt.is_in(finding)).count() > 1;
-    let violations = findings(&verdict).map(|found| found.iter().any(is_within));
+    let stopping_action = |attempt: &IncidentAttempt| {
+        moves.iter().find(|recorded| recorded.at_us >= attempt.last_activity_us && recorded.disturbs(attempt))
+    };
+    let end = attempts
+        .iter()
+        .map(|attempt| stopping_action(attempt).map_or(attempt.last_activity_us, |recorded| recorded.at_us))
+        .max()?;
+    moves.retain(|recorded| {
+        recorded.until_us >= start && recorded.at_us <= end && attempts.iter().any(|attempt| recorded.affects(attempt))
+    });
+    let is_part_of_incident = |finding: &Finding| attempts.iter().filter(|attempt| attempt.is_in(finding)).count() > 1;
+    let violations = findings(&verdict).map(|found| found.iter().any(is_part_of_incident));
     Some(RecordedIncident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
@@ -129,57 +135,61 @@ fn current_attempts(events: &[Arc<Event>], moves: &[IncidentAction]) -> Option<V
             matches!(kind, Kind::Began { .. } | Kind::Undone { .. } | Kind::StepBegan { action: Action::Reset, .. })
         }
     })?;
-    let mut all = attempts(&events[start..]);
+    let mut all_attempts = attempts(&events[start..]);
     if setup_at(events, u64::MAX)?.gated == Gated::No {
         let is_running = |attempt: &&IncidentAttempt| {
-            attempt.outcome().is_none() && !moves.iter().any(|one| one.at >= attempt.due_us && one.disturbs(attempt))
+            attempt.outcome().is_none()
+                && !moves.iter().any(|recorded| recorded.at_us >= attempt.due_us && recorded.disturbs(attempt))
         };
-        let running: BTreeSet<Slot> = all.iter().filter(is_running).map(|attempt| attempt.due_slot.clone()).collect();
-        all.retain(|attempt| !running.contains(&attempt.due_slot));
+        let running: BTreeSet<Slot> =
+            all_attempts.iter().filter(is_running).map(|attempt| attempt.due_slot.clone()).collect();
+        all_attempts.retain(|attempt| !running.contains(&attempt.due_slot));
     }
-    Some(all)
+    Some(all_attempts)
 }
 
 /// Picks the attempt to reproduce. In order of preference: one with a duplicate effect, one with another violation, one
 /// that a fault hit, one that got the lock but failed, any that got the lock. Ties go to the latest attempt.
 fn main_attempt<'a>(
-    all: &'a [IncidentAttempt],
+    all_attempts: &'a [IncidentAttempt],
     moves: &[IncidentAction],
     verdict: &Verdict,
 ) -> Option<&'a IncidentAttempt> {
     let certain = findings(verdict).into_iter().flatten().filter(|finding| finding.certain);
-    let proofs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
-    let mut effects = BTreeMap::<&Slot, usize>::new();
-    all.iter()
+    let violation_seqs: BTreeSet<u64> = certain.flat_map(|finding| finding.events.iter().copied()).collect();
+    let mut effects_per_slot = BTreeMap::<&Slot, usize>::new();
+    all_attempts
+        .iter()
         .filter(|attempt| attempt.settled.is_some())
-        .for_each(|attempt| *effects.entry(&attempt.due_slot).or_default() += 1);
-    all.iter().max_by_key(|attempt| {
+        .for_each(|attempt| *effects_per_slot.entry(&attempt.due_slot).or_default() += 1);
+    all_attempts.iter().max_by_key(|attempt| {
         let has_lock = attempt.got_lock_us().is_some();
-        let is_repeated = attempt.settled.is_some() && effects[&attempt.due_slot] > 1;
-        let is_harmful = is_repeated || !attempt.events.is_disjoint(&proofs);
-        let is_disturbed = moves.iter().any(|one| one.disturbs(attempt));
+        let is_repeated = attempt.settled.is_some() && effects_per_slot[&attempt.due_slot] > 1;
+        let is_harmful = is_repeated || !attempt.events.is_disjoint(&violation_seqs);
+        let is_disturbed = moves.iter().any(|recorded| recorded.disturbs(attempt));
         let has_failed = has_lock && attempt.outcome() != Some(Outcome::Executed);
-        (is_repeated, is_harmful, is_disturbed, has_failed, has_lock, attempt.last_us)
+        (is_repeated, is_harmful, is_disturbed, has_failed, has_lock, attempt.last_activity_us)
     })
 }
 
 /// Returns `main` and the other attempts that are needed to reproduce what happened to it.
-fn involved(main: &IncidentAttempt, all: &[IncidentAttempt]) -> Vec<IncidentAttempt> {
+fn involved_attempts(main: &IncidentAttempt, all_attempts: &[IncidentAttempt]) -> Vec<IncidentAttempt> {
     let mut attempts: Vec<IncidentAttempt> =
-        all.iter().filter(|attempt| attempt.due_slot == main.due_slot).cloned().collect();
-    let holders = attempts.iter().filter_map(IncidentAttempt::got_lock_us).count();
+        all_attempts.iter().filter(|attempt| attempt.due_slot == main.due_slot).cloned().collect();
+    let holder_count = attempts.iter().filter_map(IncidentAttempt::got_lock_us).count();
     let is_concurrent = |other: &IncidentAttempt| {
         other.id != main.id
-            && other
-                .got_lock_us()
-                .is_some_and(|at| main.finished_us().is_none_or(|_| at < main.last_us) && other.last_us > main.due_us)
+            && other.got_lock_us().is_some_and(|got_lock_us| {
+                main.finished_us().is_none_or(|_| got_lock_us < main.last_activity_us)
+                    && other.last_activity_us > main.due_us
+            })
     };
     // If fewer than two attempts held the lock for `main`'s slot, also look for another attempt that held the lock
     // while `main` was running.
-    let rival = all.iter().find(|other| is_concurrent(other));
-    let rival = rival.filter(|_| holders < 2);
+    let rival = all_attempts.iter().find(|other| is_concurrent(other));
+    let rival = rival.filter(|_| holder_count < 2);
     // If several attempts held the lock, keep only these holders and `main`.
-    if holders > 1 || rival.is_some() {
+    if holder_count > 1 || rival.is_some() {
         attempts.retain(|attempt| attempt.id == main.id || attempt.got_lock_us().is_some());
     }
     // If the rival works on a newer slot, omit the attempts that began after the rival. A scenario cannot go back and
@@ -205,7 +215,7 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
                 asked_us: None,
                 settled: None,
                 is_needless_retry: false,
-                last_us: 0,
+                last_activity_us: 0,
                 events: BTreeSet::new(),
             };
             attempts.insert(id, new);
@@ -214,20 +224,20 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
     // Collect the events in a second pass, because the sink can log an effect before the attempt's `slot_due` event
     // arrives.
     for event in events {
-        let Some(one) = event.kind.attempt().and_then(|id| attempts.get_mut(id)) else { continue };
-        one.attempt.apply(event);
-        one.events.insert(event.seq);
+        let Some(tracked) = event.kind.attempt().and_then(|id| attempts.get_mut(id)) else { continue };
+        tracked.attempt.apply(event);
+        tracked.events.insert(event.seq);
         match &event.kind {
-            Kind::Sent { .. } => one.asked_us = one.asked_us.or(Some(event.at_us)),
-            Kind::EffectSettled { answer, .. } => one.settled = Some((answer.clone(), event.at_us)),
+            Kind::Sent { .. } => tracked.asked_us = tracked.asked_us.or(Some(event.at_us)),
+            Kind::EffectSettled { answer, .. } => tracked.settled = Some((answer.clone(), event.at_us)),
             Kind::Finished { why, .. } if *why == Why::AlreadyDone.into() => {
-                one.is_needless_retry = one.granted.is_some()
+                tracked.is_needless_retry = tracked.granted.is_some()
             }
             Kind::Granted { .. } | Kind::Extended { .. } | Kind::Entered { .. } => {}
             Kind::EffectSent { .. } | Kind::Left { .. } | Kind::Finished { .. } => {}
             _ => continue,
         }
-        one.last_us = one.last_us.max(event.at_us);
+        tracked.last_activity_us = tracked.last_activity_us.max(event.at_us);
     }
     let mut attempts: Vec<IncidentAttempt> =
         attempts.into_values().filter(|attempt| attempt.asked_us.is_some() || attempt.entered.is_some()).collect();
@@ -235,31 +245,35 @@ pub(super) fn attempts(events: &[Arc<Event>]) -> Vec<IncidentAttempt> {
     attempts
 }
 
+/// Collects the actions that a regression test may repeat, each with the time span of the faults that it caused.
 fn moves(events: &[Arc<Event>]) -> Vec<IncidentAction> {
     let refused = steps_without_effect(events);
-    let (mut moves, mut current, mut causes) = (Vec::new(), None, BTreeMap::new());
+    let (mut moves, mut current_index, mut move_index_by_fault) = (Vec::new(), None, BTreeMap::new());
     for event in events {
-        match (&event.kind, current) {
+        match (&event.kind, current_index) {
             (Kind::StepBegan { step, action }, _) if is_move(action) && !refused.contains(step) => {
-                current = Some(moves.len());
-                moves.push(IncidentAction { at: event.at_us, action: action.clone(), until: event.at_us });
+                current_index = Some(moves.len());
+                moves.push(IncidentAction { at_us: event.at_us, action: action.clone(), until_us: event.at_us });
             }
             (Kind::FaultBegan { fault, .. }, Some(index)) => {
-                causes.insert(fault, index);
-                moves[index].until = u64::MAX;
+                move_index_by_fault.insert(fault, index);
+                moves[index].until_us = u64::MAX;
             }
             (Kind::FaultEnded { fault, .. }, _) => {
-                if let Some(index) = causes.remove(fault).filter(|index| !causes.values().any(|open| open == index)) {
-                    moves[index].until = event.at_us;
+                if let Some(index) = move_index_by_fault
+                    .remove(fault)
+                    .filter(|index| !move_index_by_fault.values().any(|other_index| other_index == index))
+                {
+                    moves[index].until_us = event.at_us;
                 }
             }
             (Kind::StepEnded { .. }, Some(index)) => {
                 // Record a pause or kill at the time when its step ended, because the replica keeps running until the
                 // signal arrives.
                 if matches!(moves[index].action, Action::Pause(_) | Action::Kill(_)) {
-                    moves[index].at = event.at_us;
+                    moves[index].at_us = event.at_us;
                 }
-                current = None;
+                current_index = None;
             }
             _ => {}
         }

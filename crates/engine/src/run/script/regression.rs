@@ -83,19 +83,19 @@ pub async fn write(
     };
     let scenario = scenario(events, setup, steps).map_err(RegressionError::NotRepeated)?;
     // The time between the moves stays in the test only if the incident needs it.
-    let mut timeless = scenario.clone();
-    timeless.steps.retain(|step| !matches!(step.action, Action::PassTime { .. }));
-    if timeless.steps.len() < scenario.steps.len()
-        && let Ok(verdict) = check(&incident, run_cancellable(lab, &timeless, None, cancel).await)
+    let mut without_pass_time = scenario.clone();
+    without_pass_time.steps.retain(|step| !matches!(step.action, Action::PassTime { .. }));
+    if without_pass_time.steps.len() < scenario.steps.len()
+        && let Ok(verdict) = check(&incident, run_cancellable(lab, &without_pass_time, None, cancel).await)
         && has_outcomes_of(&verdict, events)
     {
-        return Ok(test(timeless, &verdict));
+        return Ok(to_regression_test(without_pass_time, &verdict));
     }
     let mut tries = 1;
     loop {
         let finished = run_cancellable(lab, &scenario, None, cancel).await;
         match check(&incident, finished) {
-            Ok(verdict) => return Ok(test(scenario, &verdict)),
+            Ok(verdict) => return Ok(to_regression_test(scenario, &verdict)),
             Err(_) if tries < MAX_TRIES => tries += 1,
             Err(why) => {
                 tracing::debug!(
@@ -116,7 +116,7 @@ fn has_outcomes_of(verdict: &Verdict, events: &[Arc<Event>]) -> bool {
     outcomes(&judge.verdict()) == outcomes(verdict)
 }
 
-fn test(scenario: Scenario, verdict: &Verdict) -> RegressionTest {
+fn to_regression_test(scenario: Scenario, verdict: &Verdict) -> RegressionTest {
     let scenario = Scenario { expect: expectations(verdict), ..scenario };
     RegressionTest { toml: format!("{HEADER}{}", scenario.to_toml()), name: scenario.name }
 }
@@ -125,11 +125,11 @@ fn test(scenario: Scenario, verdict: &Verdict) -> RegressionTest {
 fn played_by_hand(events: &[Arc<Event>]) -> Option<(Setup, Vec<Action>)> {
     let Scenario { setup, steps, .. } = of_log(events);
     let is_repeated = |action: &Action| {
-        let drives = matches!(
+        let drives_replicas = matches!(
             action,
             Action::Fire(_) | Action::Step { .. } | Action::StepEach { .. } | Action::Advance(_) | Action::Wait(_)
         );
-        drives || matches!(action, Action::Add(_) | Action::Schedule(_)) || incident::is_move(action)
+        drives_replicas || matches!(action, Action::Add(_) | Action::Schedule(_)) || incident::is_move(action)
     };
     let actions: Vec<Action> = steps.into_iter().map(|step| step.action).filter(is_repeated).collect();
     actions.iter().any(|action| action.as_step().is_some()).then_some((setup, actions))
@@ -167,13 +167,16 @@ fn check(incident: &RecordedIncident, finished: Finished) -> Result<Verdict, Rep
         | RunOutcome::LabFailed(why) => return Err(ReplayError::Unfinished { why }),
     }
     let replayed = incident::attempts(&finished.events);
-    let (before, now) = (holders(&incident.attempts), holders(&replayed));
-    if before != now {
-        return Err(ReplayError::OtherHolders { original: describe(&before), replay: describe(&now) });
+    let (original_holders, replay_holders) = (holders(&incident.attempts), holders(&replayed));
+    if original_holders != replay_holders {
+        return Err(ReplayError::OtherHolders {
+            original: describe(&original_holders),
+            replay: describe(&replay_holders),
+        });
     }
     let kinds = ["overlap", "payment by a former holder", "foreign release"].into_iter().zip(incident.violations);
-    for ((kind, is_wanted), found) in kinds.zip(findings(&finished.verdict)) {
-        if is_wanted && !found.iter().any(|finding| finding.certain) {
+    for ((kind, was_in_original), found) in kinds.zip(findings(&finished.verdict)) {
+        if was_in_original && !found.iter().any(|finding| finding.certain) {
             return Err(ReplayError::NoViolation { kind });
         }
     }
@@ -182,13 +185,13 @@ fn check(incident: &RecordedIncident, finished: Finished) -> Result<Verdict, Rep
 
 /// Formats the result of [`holders`] for the user, such as "A paid and B worked without paying".
 fn describe(holders: &[(&str, bool)]) -> String {
-    let one = |(replica, has_paid): &(&str, bool)| {
+    let describe_holder = |(replica, has_paid): &(&str, bool)| {
         format!("{replica} {}", if *has_paid { "paid" } else { "worked without paying" })
     };
     if holders.is_empty() {
         return "no replica worked".to_owned();
     }
-    holders.iter().map(one).collect::<Vec<_>>().join(" and ")
+    holders.iter().map(describe_holder).collect::<Vec<_>>().join(" and ")
 }
 
 /// For each attempt that entered the critical section, returns its replica and whether its effect was accepted.

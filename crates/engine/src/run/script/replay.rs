@@ -21,12 +21,12 @@ use crate::run::move_list::MAX_TIME_MS;
 
 /// A replay inserts a wait between two actions only if they were at least this far apart. Shorter gaps need no wait,
 /// because executing an action takes time anyway.
-const GAP_US: u64 = 20_000;
+const MIN_GAP_US: u64 = 20_000;
 /// A safety margin added to each generated wait, because the replay may be slower than the original run.
-const SLACK_US: u64 = 50_000;
+const WAIT_MARGIN_US: u64 = 50_000;
 /// How long a replay waits for a replica to reach its next gate. This is needed after an `advance` without `until`,
 /// which returns immediately.
-const SETTLE_US: u64 = 300_000;
+const NEXT_GATE_WAIT_US: u64 = 300_000;
 
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
 /// The steps in `refused` are omitted.
@@ -36,32 +36,35 @@ pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -
         setup: setup.clone(),
         roles: Roles::default(),
         assigned_roles: BTreeMap::new(),
-        since_us: events.first().map_or(0, |event| event.at_us),
-        moved_us: 0,
-        settles: false,
+        last_action_end_us: events.first().map_or(0, |event| event.at_us),
+        last_progress_us: 0,
+        needs_wait_for_gate: false,
         steps: Vec::new(),
         can_merge: false,
     };
     let mut timers = timers(events);
-    for (nth, event) in events.iter().enumerate() {
+    for (event_index, event) in events.iter().enumerate() {
         match &event.kind {
             // Measure the first wait from when the replicas are ready, so that it excludes their start-up time.
-            Kind::Ready if writer.steps.is_empty() => writer.since_us = event.at_us,
-            Kind::StepBegan { step, action } if !refused.contains(step) => writer.take(nth, action),
+            Kind::Ready if writer.steps.is_empty() => writer.last_action_end_us = event.at_us,
+            Kind::StepBegan { step, action } if !refused.contains(step) => writer.emit_action(event_index, action),
             Kind::TimePassed { action } => {
                 // The action stands for all that time, so nothing else must wait for it.
-                writer.since_us = event.at_us;
-                if writer.settles && !matches!(action, Action::PassTime { .. }) {
-                    writer.steps.push(Action::Wait(Wait::Ms(SETTLE_US / 1000)));
+                writer.last_action_end_us = event.at_us;
+                if writer.needs_wait_for_gate && !matches!(action, Action::PassTime { .. }) {
+                    writer.steps.push(Action::Wait(Wait::Ms(NEXT_GATE_WAIT_US / 1000)));
                 }
-                writer.take(nth, action);
+                writer.emit_action(event_index, action);
             }
-            Kind::StepEnded { .. } => writer.since_us = event.at_us,
+            Kind::StepEnded { .. } => writer.last_action_end_us = event.at_us,
             Kind::SlotDue { slot, by_timer: true, .. } => {
                 // Every replica logs its own `slot_due` event. Emit a single `fire` step for all of them.
                 if let Some(to) = timers.remove(slot) {
                     let to = Some(to.into_iter().collect());
-                    writer.take(nth, &Action::Fire(Fire { schedule: slot.schedule.clone(), to, again: false }));
+                    writer.emit_action(
+                        event_index,
+                        &Action::Fire(Fire { schedule: slot.schedule.clone(), to, again: false }),
+                    );
                 }
             }
             _ => {}
@@ -97,6 +100,7 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
     timers
 }
 
+/// Walks through a log, and collects the scenario steps that replay it.
 struct StepWriter<'a> {
     events: &'a [&'a Event],
     setup: Setup,
@@ -104,11 +108,11 @@ struct StepWriter<'a> {
     /// The replicas that already have a `role` step, each with the attempt on which its role is based.
     assigned_roles: BTreeMap<String, Option<AttemptId>>,
     /// When the latest action ended in the original run.
-    since_us: u64,
+    last_action_end_us: u64,
     /// When any lock attempt last made progress in the original run.
-    moved_us: u64,
+    last_progress_us: u64,
     /// Whether the last emitted step takes effect asynchronously, and so needs a wait after it.
-    settles: bool,
+    needs_wait_for_gate: bool,
     steps: Vec<Action>,
     /// Whether the last emitted step is an `advance` that can be merged with the same replica's next `advance`.
     can_merge: bool,
@@ -125,14 +129,14 @@ impl StepWriter<'_> {
             | Kind::Entered { .. }
             | Kind::Left { .. }
             | Kind::Finished { .. }
-            | Kind::EffectSettled { .. } => self.moved_us = event.at_us,
+            | Kind::EffectSettled { .. } => self.last_progress_us = event.at_us,
             _ => {}
         }
     }
 
-    /// Emits the steps that replay an action. `nth` is the index of the action's first event.
-    fn take(&mut self, nth: usize, action: &Action) {
-        let at_us = self.events[nth].at_us;
+    /// Emits the steps that replay an action. `event_index` is the index of the action's first event.
+    fn emit_action(&mut self, event_index: usize, action: &Action) {
+        let at_us = self.events[event_index].at_us;
         let action = match action {
             // Skip recorded `role` steps (such as "B is the holder"), because the replay generates its own.
             Action::Role(_) => return,
@@ -164,26 +168,26 @@ impl StepWriter<'_> {
                 Action::PassTime { ms: ms.saturating_add(earlier_ms).min(MAX_TIME_MS) }
             }
             Action::Advance(Advance { replica, until: None, .. }) if replica.len() == 1 => {
-                return self.step_of(nth, &replica[0]);
+                return self.emit_single_step(event_index, &replica[0]);
             }
             Action::Step { replica, until: None } => {
-                Action::Step { replica: replica.clone(), until: self.milestone_of(nth, replica) }
+                Action::Step { replica: replica.clone(), until: self.milestone_of(event_index, replica) }
             }
             other => other.clone(),
         };
-        let roles: Vec<RoleStep> = action.victims().iter().filter_map(|name| self.role(name)).collect();
+        let roles: Vec<RoleStep> = action.victims().iter().filter_map(|name| self.role_step_for(name)).collect();
         // A `role` step that looks for a holder or a waiter blocks until there is one, so no timed wait is needed
         // before that step.
-        self.wait_until(at_us, roles.iter().any(|casting| casting.is != Role::Idle));
+        self.emit_waits_until(at_us, roles.iter().any(|role_step| role_step.is != Role::Idle));
         self.steps.extend(roles.into_iter().map(Action::Role));
         self.steps.push(action);
-        self.since_us = at_us;
-        (self.can_merge, self.settles) = (false, false);
+        self.last_action_end_us = at_us;
+        (self.can_merge, self.needs_wait_for_gate) = (false, false);
     }
 
     /// Builds a `role` step, so that `name` refers to the replica that has the same role in the replay. Returns `None`
     /// if the step was already emitted, if all replicas are idle, or if the moves decide who gets which role.
-    fn role(&mut self, name: &str) -> Option<RoleStep> {
+    fn role_step_for(&mut self, name: &str) -> Option<RoleStep> {
         let progress = self.roles.active_attempt(name, None);
         let attempt = progress.map(|(attempt, _)| attempt.clone());
         let schedule = progress.and_then(|(_, progress)| progress.schedule()).map(str::to_owned);
@@ -197,30 +201,30 @@ impl StepWriter<'_> {
     }
 
     /// Emits `wait` steps for any lease expiry or work that happened between the previous action and `at_us`.
-    fn wait_until(&mut self, at_us: u64, role_is_awaited: bool) {
-        let since_us = self.since_us;
-        if at_us.saturating_sub(since_us) < GAP_US {
+    fn emit_waits_until(&mut self, at_us: u64, role_is_awaited: bool) {
+        let last_action_end_us = self.last_action_end_us;
+        if at_us.saturating_sub(last_action_end_us) < MIN_GAP_US {
             return;
         }
-        let over = self.lease_over(since_us, at_us);
-        if let Some((name, _)) = &over {
+        let expired = self.find_expired_lease(last_action_end_us, at_us);
+        if let Some((name, _)) = &expired {
             // Identify the holder with a `role` step before waiting for its lease to expire. A killed holder needs no
             // such step, because it was identified before the kill.
             if self.roles.role(name, None) == Role::Holder {
-                let casting = self.role(name);
-                self.steps.extend(casting.map(Action::Role));
+                let role_step = self.role_step_for(name);
+                self.steps.extend(role_step.map(Action::Role));
             }
             let limit_ms = LIMIT_MS + self.setup.of_replica(name).lease_ms;
             self.steps.push(Action::Wait(Wait::Lease { replica: name.clone(), limit_ms }));
         }
-        let over_us = over.map(|(_, over_us)| over_us);
-        let from_us = over_us.unwrap_or(since_us);
+        let expiry_us = expired.map(|(_, expiry_us)| expiry_us);
+        let from_us = expiry_us.unwrap_or(last_action_end_us);
         let wait_us = match self.setup.gated {
             // After an `advance` without `until`, give the replica a moment to reach its next gate.
-            Gated::Yes(_) if self.settles => SETTLE_US.min(at_us - since_us),
+            Gated::Yes(_) if self.needs_wait_for_gate => NEXT_GATE_WAIT_US.min(at_us - last_action_end_us),
             Gated::Yes(_) => 0,
-            Gated::No if role_is_awaited || self.moved_us <= from_us => 0,
-            Gated::No => (self.moved_us - from_us + SLACK_US).min(at_us - from_us),
+            Gated::No if role_is_awaited || self.last_progress_us <= from_us => 0,
+            Gated::No => (self.last_progress_us - from_us + WAIT_MARGIN_US).min(at_us - from_us),
         };
         if wait_us >= 1000 {
             self.steps.push(Action::Wait(Wait::Ms(wait_us / 1000)));
@@ -229,22 +233,23 @@ impl StepWriter<'_> {
 
     /// Finds a replica whose lease expired between `since_us` and `at_us`, and returns its name and the expiry time.
     /// Under the strategy `none`, several replicas can match. One that was hit by a fault is preferred.
-    fn lease_over(&self, since_us: u64, at_us: u64) -> Option<(String, u64)> {
-        let over = self.setup.replicas.iter().flat_map(|name| {
+    fn find_expired_lease(&self, since_us: u64, at_us: u64) -> Option<(String, u64)> {
+        let expired = self.setup.replicas.iter().flat_map(|name| {
             let setup = self.setup.of_replica(name);
             self.roles.attempts(name).filter_map(move |(attempt, progress)| {
-                let over_us = lease_over_us(progress, &setup).filter(|over_us| (since_us..at_us).contains(over_us))?;
+                let expiry_us =
+                    lease_over_us(progress, &setup).filter(|expiry_us| (since_us..at_us).contains(expiry_us))?;
                 let was_hit = self.assigned_roles.get(name) == Some(&Some(attempt.clone()));
-                Some((was_hit, over_us, name))
+                Some((was_hit, expiry_us, name))
             })
         });
-        over.max().map(|(_, over_us, name)| (name.clone(), over_us))
+        expired.max().map(|(_, expiry_us, name)| (name.clone(), expiry_us))
     }
 
     /// Where a single `step` has taken the replica, if that is a place which every strategy has.
-    fn milestone_of(&self, nth: usize, name: &str) -> Option<Milestone> {
+    fn milestone_of(&self, event_index: usize, name: &str) -> Option<Milestone> {
         let mut milestone = None;
-        for event in &self.events[nth + 1..] {
+        for event in &self.events[event_index + 1..] {
             match &event.kind {
                 Kind::StepEnded { step: 1.., .. } => break,
                 Kind::GatePassed { attempt, gate: Gate::Done } if attempt.replica == name => return None,
@@ -263,11 +268,11 @@ impl StepWriter<'_> {
     }
 
     /// Emits the `advance` step that replays the learner's single-stepping of replica `name`.
-    fn step_of(&mut self, nth: usize, name: &str) {
-        let at_us = self.events[nth].at_us;
+    fn emit_single_step(&mut self, event_index: usize, name: &str) {
+        let at_us = self.events[event_index].at_us;
         let mut passed = None;
         let mut reached = None;
-        for event in &self.events[nth + 1..] {
+        for event in &self.events[event_index + 1..] {
             match &event.kind {
                 Kind::StepBegan { .. } => break,
                 Kind::GatePassed { attempt, gate } if attempt.replica == name => {
@@ -292,13 +297,13 @@ impl StepWriter<'_> {
             (_, Some(Gate::Send(_))) => Some(Gate::Send(None)),
             (_, Some(gate)) => Some(gate.clone()),
         };
-        self.wait_until(at_us, false);
+        self.emit_waits_until(at_us, false);
         let limit_ms = LIMIT_MS + self.setup.of_replica(name).work_ms;
-        let to_a_command = matches!(until, Some(Gate::Send(_)));
+        let stops_before_command = matches!(until, Some(Gate::Send(_)));
         match self.steps.last_mut() {
             // Merge consecutive `advance` steps of the same replica into one.
             Some(Action::Advance(last))
-                if self.can_merge && !to_a_command && until.is_some() && last.replica == [name] =>
+                if self.can_merge && !stops_before_command && until.is_some() && last.replica == [name] =>
             {
                 last.until.clone_from(&until);
             }
@@ -307,8 +312,8 @@ impl StepWriter<'_> {
                 self.steps.push(Action::Advance(Advance { replica, until: until.clone(), limit_ms }));
             }
         }
-        self.settles = until.is_none();
-        self.can_merge = until.is_some() && !to_a_command;
+        self.needs_wait_for_gate = until.is_none();
+        self.can_merge = until.is_some() && !stops_before_command;
     }
 }
 

@@ -16,13 +16,13 @@ pub struct AdapterState {
     /// Whether any adapter has exited, hung or broken the protocol.
     pub has_failed: bool,
     pub callers: Callers,
-    pub(super) open: BTreeMap<AttemptId, OpenRequest>,
-    hanging: BTreeSet<String>,
+    pub(super) open_requests: BTreeMap<AttemptId, OpenRequest>,
+    hanging_replicas: BTreeSet<String>,
     /// The latest attempt for each replica and lock.
-    latest: BTreeMap<(String, LockName), AttemptId>,
+    latest_attempts: BTreeMap<(String, LockName), AttemptId>,
     /// Maps each word that adapters sent to a store to the replica that sent it first. This reveals the owner of a lock
     /// token.
-    senders: HashMap<String, String>,
+    first_sender_by_word: HashMap<String, String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,31 +42,31 @@ impl AdapterState {
             (Kind::Sent { attempt: Some(attempt), lock, command }, _) if own::is_session(&command.session) => {
                 let request =
                     OpenRequest { op: command.name.to_string(), due_us: event.at_us + command.timeout_ms * 1000 };
-                self.open.insert(attempt.clone(), request);
-                self.latest.insert((attempt.replica.clone(), lock.clone()), attempt.clone());
+                self.open_requests.insert(attempt.clone(), request);
+                self.latest_attempts.insert((attempt.replica.clone(), lock.clone()), attempt.clone());
             }
             // A `call` step has no attempt. Number 0 stands for it, so that the store's view can name the holder.
             (Kind::Sent { attempt: None, lock, command }, Source::Replica { name, incarnation })
                 if own::is_session(&command.session) =>
             {
                 let caller = AttemptId { replica: name.clone(), incarnation: *incarnation, n: 0 };
-                self.latest.insert((name.clone(), lock.clone()), caller);
+                self.latest_attempts.insert((name.clone(), lock.clone()), caller);
             }
             (Kind::Answered { attempt: Some(attempt), reply: Reply::Adapter { .. }, .. }, _) => {
-                self.open.remove(attempt);
-                self.hanging.remove(&attempt.replica);
+                self.open_requests.remove(attempt);
+                self.hanging_replicas.remove(&attempt.replica);
             }
             (Kind::Answered { attempt: None, reply: Reply::Adapter { .. }, .. }, Source::Replica { name, .. })
             | (Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Started, .. }, _) => {
-                self.hanging.remove(name);
+                self.hanging_replicas.remove(name);
             }
             (Kind::AdapterFailed { name, hangs, .. }, _) => {
                 self.has_failed = true;
-                self.hanging.extend(hangs.then(|| name.clone()));
+                self.hanging_replicas.extend(hangs.then(|| name.clone()));
             }
             (Kind::AdapterTraffic { direction: Direction::Request, text, .. }, Source::Link { replica, .. }) => {
                 for word in text.split(' ') {
-                    self.senders.entry(word.to_owned()).or_insert_with(|| replica.clone());
+                    self.first_sender_by_word.entry(word.to_owned()).or_insert_with(|| replica.clone());
                 }
             }
             _ => {}
@@ -74,12 +74,13 @@ impl AdapterState {
     }
 
     pub fn hangs(&self, replica: &str) -> bool {
-        self.hanging.contains(replica)
+        self.hanging_replicas.contains(replica)
     }
 
     /// Finds the replica that sent `token` to the store, and returns its latest attempt to acquire `lock`.
     pub fn owner(&self, lock: &str, token: &str) -> Option<&AttemptId> {
-        let replica = self.senders.get(token.split_whitespace().max_by_key(|word| word.len())?)?;
-        self.latest.get(&(replica.clone(), lock.to_owned()))
+        let longest_word = token.split_whitespace().max_by_key(|word| word.len())?;
+        let replica = self.first_sender_by_word.get(longest_word)?;
+        self.latest_attempts.get(&(replica.clone(), lock.to_owned()))
     }
 }

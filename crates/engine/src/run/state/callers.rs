@@ -14,11 +14,11 @@ pub struct Callers(BTreeMap<String, Caller>);
 #[derive(Clone, Debug, Default)]
 pub struct Caller {
     /// The unanswered call, and when its `wait_ms` is over.
-    pub open: Option<(Request, u64)>,
+    pub open_call: Option<(Request, u64)>,
     /// How many calls the replica has sent.
-    pub sent: u64,
+    pub sent_calls: u64,
     /// How many of its store requests a link has held back.
-    pub held: u64,
+    pub held_requests: u64,
     /// One entry for each name that the process has been asked for.
     lock_states: BTreeMap<LockName, AssumedLockState>,
 }
@@ -27,7 +27,7 @@ pub struct Caller {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum AssumedLockState {
     #[default]
-    Outside,
+    NotHolding,
     Holding,
     /// A release has failed. The program may repeat it, or start over.
     Unsure,
@@ -37,11 +37,11 @@ impl Caller {
     pub fn would_send(&self, request: Request, lock: &str) -> bool {
         let assumed = self.lock_states.get(lock).copied().unwrap_or_default();
         match request {
-            Request::Cancel => self.open.is_some(),
-            _ if self.open.is_some() => false,
+            Request::Cancel => self.open_call.is_some(),
+            _ if self.open_call.is_some() => false,
             Request::Acquire { .. } => assumed != AssumedLockState::Holding,
             Request::Renew { .. } => assumed == AssumedLockState::Holding,
-            Request::Release => assumed != AssumedLockState::Outside,
+            Request::Release => assumed != AssumedLockState::NotHolding,
         }
     }
 
@@ -50,12 +50,12 @@ impl Caller {
         self.lock_states.keys().find(|other| *other != lock)
     }
 
-    fn take_answer(&mut self, lock: &str, answer: &AdapterReply) {
+    fn apply_answer(&mut self, lock: &str, answer: &AdapterReply) {
         let assumed = self.lock_states.entry(lock.to_owned()).or_default();
-        *assumed = match self.open.take() {
+        *assumed = match self.open_call.take() {
             Some((Request::Acquire { .. }, _)) if answer.success == Some(true) => AssumedLockState::Holding,
             Some((Request::Release, _)) if answer.is_error => AssumedLockState::Unsure,
-            Some((Request::Acquire { .. } | Request::Release, _)) => AssumedLockState::Outside,
+            Some((Request::Acquire { .. } | Request::Release, _)) => AssumedLockState::NotHolding,
             _ => *assumed,
         };
     }
@@ -71,17 +71,18 @@ impl Callers {
         match &event.kind {
             Kind::Sent { attempt: None, command, .. } if own::is_session(&command.session) => {
                 let caller = self.entry(replica);
-                caller.sent += 1;
+                caller.sent_calls += 1;
                 let request = serde_json::from_str(&command.text).ok().filter(|request| *request != Request::Cancel);
-                caller.open = request.map(|request| (request, event.at_us + command.timeout_ms * 1000)).or(caller.open);
+                caller.open_call =
+                    request.map(|request| (request, event.at_us + command.timeout_ms * 1000)).or(caller.open_call);
             }
             Kind::Answered { attempt: None, lock, name, reply: Reply::Adapter { line, .. }, .. } => {
-                self.entry(replica).take_answer(lock, &AdapterReply::parse(name.as_str(), line).unwrap_or_default());
+                self.entry(replica).apply_answer(lock, &AdapterReply::parse(name.as_str(), line).unwrap_or_default());
             }
-            Kind::AdapterTraffic { is_held: true, .. } => self.entry(replica).held += 1,
+            Kind::AdapterTraffic { is_held: true, .. } => self.entry(replica).held_requests += 1,
             Kind::Process { process: ProcessName::Replica(_), state: ProcessState::Gone, .. } => {
                 let caller = self.entry(replica);
-                caller.open = None;
+                caller.open_call = None;
                 caller.lock_states.clear();
             }
             _ => {}

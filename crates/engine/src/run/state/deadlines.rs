@@ -1,5 +1,7 @@
 //! The deadlines on clocks that the lab cannot move: those of jobs, and of the leases and sessions that a store ends when
 //! their client is silent. Repeated time brings them closer, and the lab must then enforce them itself.
+//!
+//! *Repeated time* is time that passed between two of the learner's moves, and that a replay skips instead of waiting.
 
 use std::collections::BTreeMap;
 
@@ -65,14 +67,14 @@ impl Deadlines {
 
     /// When the attempt's lease ends, if that is earlier than etcd thinks.
     pub fn of_etcd_lease(&self, attempt: &AttemptId) -> Option<u64> {
-        let (_, deadline) = self
-            .iter()
-            .find(|(what, deadline)| matches!(what, DeadlineTarget::EtcdLease(_)) && deadline.attempt == *attempt)?;
+        let (_, deadline) = self.iter().find(|(target, deadline)| {
+            matches!(target, DeadlineTarget::EtcdLease(_)) && deadline.attempt == *attempt
+        })?;
         (deadline.repeated_us > 0).then(|| deadline.at_us())
     }
 
-    pub(super) fn set(&mut self, what: DeadlineTarget, attempt: &AttemptId, set_us: u64, length_us: u64) {
-        self.0.insert(what, Deadline { attempt: attempt.clone(), set_us, length_us, repeated_us: 0 });
+    pub(super) fn set(&mut self, target: DeadlineTarget, attempt: &AttemptId, set_us: u64, length_us: u64) {
+        self.0.insert(target, Deadline { attempt: attempt.clone(), set_us, length_us, repeated_us: 0 });
     }
 
     pub(super) fn push(&mut self, event: &Event, setup: &Setup, situation: &Situation) {
@@ -85,7 +87,7 @@ impl Deadlines {
             Kind::Sent { attempt: Some(attempt), command, .. }
                 if !super::holds_requests(situation, &attempt.replica, command.to) =>
             {
-                self.send(attempt, command, event.at_us, setup);
+                self.apply_command(attempt, command, event.at_us, setup);
             }
             Kind::EffectSent { attempt, within: Some(session), .. } => {
                 if let Some(deadline) = self.0.get_mut(&postgres_session(attempt, session)) {
@@ -94,39 +96,45 @@ impl Deadlines {
             }
             Kind::WorkEnded { attempt, .. } => _ = self.0.remove(&DeadlineTarget::Job(attempt.clone())),
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
-                self.0.retain(|what, _| !matches!(what, DeadlineTarget::Job(attempt) if attempt.replica == *name));
+                self.0.retain(|target, _| !matches!(target, DeadlineTarget::Job(attempt) if attempt.replica == *name));
             }
             // After a restart, etcd and ZooKeeper give each client its full time again.
             Kind::Process { process: ProcessName::Store(store), state: ProcessState::Started, .. } => {
-                let of_store = self.0.iter_mut().filter(|(what, _)| what.store() == Some(*store));
-                of_store.for_each(|(_, deadline)| deadline.restart(event.at_us));
+                let store_deadlines = self.0.iter_mut().filter(|(target, _)| target.store() == Some(*store));
+                store_deadlines.for_each(|(_, deadline)| deadline.restart(event.at_us));
             }
             Kind::StepBegan { action: Action::Reset, .. } => self.0.clear(),
             _ => {}
         }
     }
 
-    fn send(&mut self, attempt: &AttemptId, command: &StoreCommand, at_us: u64, setup: &Setup) {
-        let is_last = matches!(command.name.known(), Some(CommandName::Release | CommandName::Rollback));
-        let what = match (command.to, command.params.first()) {
-            (Endpoint::Etcd, Some(Param::Text(id))) if is_last || [GRANT, RENEW].contains(&command.text.as_str()) => {
+    /// Sets, restarts or removes the deadline of the lease or session that the command uses.
+    fn apply_command(&mut self, attempt: &AttemptId, command: &StoreCommand, at_us: u64, setup: &Setup) {
+        let ends_lease = matches!(command.name.known(), Some(CommandName::Release | CommandName::Rollback));
+        let target = match (command.to, command.params.first()) {
+            (Endpoint::Etcd, Some(Param::Text(id)))
+                if ends_lease || [GRANT, RENEW].contains(&command.text.as_str()) =>
+            {
                 DeadlineTarget::EtcdLease(id.clone())
             }
             (Endpoint::ZooKeeper, _) => DeadlineTarget::ZooKeeperSession(attempt.clone()),
             (Endpoint::Postgres, _) if command.binding.is_some() => postgres_session(attempt, &command.session),
             _ => return,
         };
-        let own = setup.of_replica(&attempt.replica);
-        if is_last || own.strategy.own().is_some() || own.strategy.variant.as_deref() == Some(NO_BOUND) {
-            self.0.remove(&what);
+        let replica_setup = setup.of_replica(&attempt.replica);
+        if ends_lease
+            || replica_setup.strategy.own().is_some()
+            || replica_setup.strategy.variant.as_deref() == Some(NO_BOUND)
+        {
+            self.0.remove(&target);
             return;
         }
         let length_ms = match command.to {
-            Endpoint::Etcd => own.lease_ms.next_multiple_of(1000),
-            Endpoint::Postgres => idle_limit_ms(own.lease_ms),
-            _ => own.lease_ms,
+            Endpoint::Etcd => replica_setup.lease_ms.next_multiple_of(1000),
+            Endpoint::Postgres => idle_limit_ms(replica_setup.lease_ms),
+            _ => replica_setup.lease_ms,
         };
-        self.set(what, attempt, at_us, length_ms.saturating_mul(1000));
+        self.set(target, attempt, at_us, length_ms.saturating_mul(1000));
     }
 }
 

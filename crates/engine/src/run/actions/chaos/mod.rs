@@ -9,19 +9,19 @@ use domain::action::Action;
 use domain::setup::Gated;
 use tokio::time::{Instant, sleep};
 
-use super::pass::next_gate;
+use super::pass::next_gate_stop;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use series::{ChaosState, ChaosStep};
 
 /// How long to wait for a replica to reach a gate before giving up on advancing it.
-const GATE_LIMIT: Duration = Duration::from_millis(300);
+const GATE_TIMEOUT: Duration = Duration::from_millis(300);
 
 pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64) -> Result<(), ActionError> {
     let names = env.replicas.names();
-    let state = ChaosState { replicas: names, has_processes: !env.arena.is_shared() };
+    let state = ChaosState { replicas: names, owns_store_processes: !env.arena.is_shared() };
     let deadline = Instant::now() + Duration::from_millis(limit_ms);
-    let mut open: Vec<Action> = Vec::new();
+    let mut pending_undos: Vec<Action> = Vec::new();
     let mut result = Ok(());
     for next in series::draw_series(seed, faults, &state) {
         if Instant::now() >= deadline {
@@ -30,28 +30,28 @@ pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64
             )));
             break;
         }
-        let done = match next {
+        let step_result = match next {
             ChaosStep::Pass(name) => pass_gate(env, &name).await,
             ChaosStep::Wait(time) => {
                 sleep(time).await;
                 Ok(())
             }
             ChaosStep::Begin { fault, undo } => {
-                let begun = perform_fault(env, &fault).await;
-                open.extend(undo.filter(|_| begun.is_ok()));
-                begun
+                let injected = perform_fault(env, &fault).await;
+                pending_undos.extend(undo.filter(|_| injected.is_ok()));
+                injected
             }
             ChaosStep::Undo(undo) => {
-                open.retain(|other| *other != undo);
+                pending_undos.retain(|other| *other != undo);
                 perform_fault(env, &undo).await
             }
         };
-        if done.is_err() {
-            result = done;
+        if step_result.is_err() {
+            result = step_result;
             break;
         }
     }
-    for undo in open.into_iter().rev() {
+    for undo in pending_undos.into_iter().rev() {
         result = result.and(perform_fault(env, &undo).await);
     }
     result
@@ -62,11 +62,11 @@ async fn pass_gate(env: &Environment, name: &str) -> Result<(), ActionError> {
     if env.state().setup.gated == Gated::No {
         return Ok(());
     }
-    let limit = if env.is_paused(name) || env.is_gone(name) { Duration::ZERO } else { GATE_LIMIT };
-    let passed = env.state().passed.clone();
-    let waiting = env.state_watch.until(limit, |state| next_gate(state.replicas.get(name)?, &passed));
-    match waiting.await {
-        Some(waiting) => super::pass::pass(env, waiting),
+    let limit = if env.is_paused(name) || env.is_gone(name) { Duration::ZERO } else { GATE_TIMEOUT };
+    let passed = env.state().passed_gate_stops.clone();
+    let gate_stop = env.state_watch.until(limit, |state| next_gate_stop(state.replicas.get(name)?, &passed));
+    match gate_stop.await {
+        Some(gate_stop) => super::pass::pass(env, gate_stop),
         None => Ok(()),
     }
 }

@@ -14,7 +14,7 @@ pub(super) struct ChaosState {
     /// The replicas, which are all running.
     pub(super) replicas: Vec<String>,
     /// Whether the lab owns the store processes, and can therefore pause or kill them.
-    pub(super) has_processes: bool,
+    pub(super) owns_store_processes: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -32,9 +32,9 @@ pub(super) enum ChaosStep {
 }
 
 /// How many faults may be in force at the same time.
-const MAX_OPEN: usize = 2;
+const MAX_ACTIVE_FAULTS: usize = 2;
 /// The maximum number of times that a replica is resumed from a gate before the next fault is chosen.
-const MAX_MOVES: u64 = 4;
+const MAX_MOVES_BETWEEN_FAULTS: u64 = 4;
 /// The longest random wait in the sequence.
 const MAX_WAIT_MS: u64 = 40;
 
@@ -44,31 +44,31 @@ pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Cha
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
     // The target of each active fault, and the action that ends the fault.
-    let mut open: Vec<(ChaosTarget, Action)> = Vec::new();
-    let mut begun = 0;
-    while begun < faults {
+    let mut pending_undos: Vec<(ChaosTarget, Action)> = Vec::new();
+    let mut injected_count = 0;
+    while injected_count < faults {
         add_moves(&mut random, state, &mut series);
-        if open.len() == MAX_OPEN || (!open.is_empty() && random.random_bool(0.4)) {
-            let (_, undo) = open.remove(random.random_range(0..open.len()));
+        if pending_undos.len() == MAX_ACTIVE_FAULTS || (!pending_undos.is_empty() && random.random_bool(0.4)) {
+            let (_, undo) = pending_undos.remove(random.random_range(0..pending_undos.len()));
             series.push(ChaosStep::Undo(undo));
             continue;
         }
         let Some((target, fault, undo)) = draw_fault(&mut random, state) else { return series };
         // If the target already has a fault, draw again.
-        if open.iter().any(|(other, _)| *other == target) {
+        if pending_undos.iter().any(|(other, _)| *other == target) {
             continue;
         }
-        begun += 1;
-        open.extend(undo.clone().map(|undo| (target, undo)));
+        injected_count += 1;
+        pending_undos.extend(undo.clone().map(|undo| (target, undo)));
         series.push(ChaosStep::Begin { fault, undo });
     }
     add_moves(&mut random, state, &mut series);
-    series.extend(open.into_iter().map(|(_, undo)| ChaosStep::Undo(undo)));
+    series.extend(pending_undos.into_iter().map(|(_, undo)| ChaosStep::Undo(undo)));
     series
 }
 
 fn add_moves(random: &mut StdRng, state: &ChaosState, series: &mut Vec<ChaosStep>) {
-    for _ in 0..random.random_range(1..=MAX_MOVES) {
+    for _ in 0..random.random_range(1..=MAX_MOVES_BETWEEN_FAULTS) {
         if let Some(name) = state.replicas.choose(random) {
             series.push(ChaosStep::Pass(name.clone()));
         }
@@ -82,6 +82,7 @@ enum ChaosTarget {
     Store(Endpoint),
 }
 
+/// Picks a random fault. Returns its target, the action that injects it, and the action that ends it, if one is needed.
 fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(ChaosTarget, Action, Option<Action>)> {
     let name = state.replicas.choose(random)?.clone();
     let endpoint = *[Endpoint::Postgres, Endpoint::Redis(1), Endpoint::Bank].choose(random)?;
@@ -89,32 +90,32 @@ fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(ChaosTarget, A
     let node = Endpoint::Redis(random.random_range(1..=Endpoint::REDIS_NODES));
     let ms = random.random_range(1..=60);
     let names = vec![name.clone()];
-    let of_replica = ChaosTarget::Replica(name);
-    let kinds = if state.has_processes { 9 } else { 6 };
-    Some(match random.random_range(0..kinds) {
-        0 => (of_replica, Action::Pause(names.clone()), Some(Action::Resume(names))),
-        1 => (of_replica, Action::Kill(names.clone()), Some(Action::Start(names))),
-        2 => (of_replica, Action::Cut(links.clone()), Some(Action::Heal { links, drop: random.random_bool(0.5) })),
+    let replica_target = ChaosTarget::Replica(name);
+    let kind_count = if state.owns_store_processes { 9 } else { 6 };
+    Some(match random.random_range(0..kind_count) {
+        0 => (replica_target, Action::Pause(names.clone()), Some(Action::Resume(names))),
+        1 => (replica_target, Action::Kill(names.clone()), Some(Action::Start(names))),
+        2 => (replica_target, Action::Cut(links.clone()), Some(Action::Heal { links, drop: random.random_bool(0.5) })),
         3 => {
-            let end = Action::Delay { links: links.clone(), ms: 0, jitter_ms: 0 };
-            (of_replica, Action::Delay { links, ms, jitter_ms: ms }, Some(end))
+            let undo = Action::Delay { links: links.clone(), ms: 0, jitter_ms: 0 };
+            (replica_target, Action::Delay { links, ms, jitter_ms: ms }, Some(undo))
         }
         4 => {
             let what = if random.random_bool(0.5) { Direction::Request } else { Direction::Reply };
             let hold = Action::Hold { links: links.clone(), what, nth: None };
-            (of_replica, hold, Some(Action::LetGo { links, what: Some(what) }))
+            (replica_target, hold, Some(Action::LetGo { links, what: Some(what) }))
         }
         5 => {
             let shift = |shift_ms| Action::Clock { replica: names.clone(), shift_ms };
-            (of_replica, shift(random.random_range(-5_000..=5_000)), Some(shift(0)))
+            (replica_target, shift(random.random_range(-5_000..=5_000)), Some(shift(0)))
         }
         6 => {
-            let end = Action::Node(NodeAction::Start(node));
-            (ChaosTarget::Store(node), Action::Node(NodeAction::Kill(node)), Some(end))
+            let undo = Action::Node(NodeAction::Start(node));
+            (ChaosTarget::Store(node), Action::Node(NodeAction::Kill(node)), Some(undo))
         }
         7 => {
-            let end = Action::Node(NodeAction::Resume(node));
-            (ChaosTarget::Store(node), Action::Node(NodeAction::Pause(node)), Some(end))
+            let undo = Action::Node(NodeAction::Resume(node));
+            (ChaosTarget::Store(node), Action::Node(NodeAction::Pause(node)), Some(undo))
         }
         _ => (ChaosTarget::Store(Endpoint::Postgres), Action::Postgres(PostgresAction::Restart), None),
     })
@@ -125,7 +126,7 @@ mod tests {
     use super::*;
 
     fn state() -> ChaosState {
-        ChaosState { replicas: vec!["A".to_owned(), "B".to_owned()], has_processes: true }
+        ChaosState { replicas: vec!["A".to_owned(), "B".to_owned()], owns_store_processes: true }
     }
 
     fn faults(series: &[ChaosStep]) -> usize {
@@ -143,24 +144,24 @@ mod tests {
         for seed in 0..50 {
             let series = draw_series(seed, 12, &state());
             assert_eq!(faults(&series), 12);
-            let mut open: Vec<Action> = Vec::new();
+            let mut pending_undos: Vec<Action> = Vec::new();
             for one in series {
                 match one {
-                    ChaosStep::Begin { undo, .. } => open.extend(undo),
+                    ChaosStep::Begin { undo, .. } => pending_undos.extend(undo),
                     ChaosStep::Undo(undo) => {
-                        let at = open.iter().position(|other| *other == undo).expect("the fault had begun");
-                        open.remove(at);
+                        let at = pending_undos.iter().position(|other| *other == undo).expect("the fault had begun");
+                        pending_undos.remove(at);
                     }
-                    ChaosStep::Pass(_) | ChaosStep::Wait(_) => assert!(open.len() <= MAX_OPEN),
+                    ChaosStep::Pass(_) | ChaosStep::Wait(_) => assert!(pending_undos.len() <= MAX_ACTIVE_FAULTS),
                 }
             }
-            assert_eq!(open, [], "seed {seed}");
+            assert_eq!(pending_undos, [], "seed {seed}");
         }
     }
 
     #[test]
     fn shared_stores_are_not_disturbed() {
-        let state = ChaosState { has_processes: false, ..state() };
+        let state = ChaosState { owns_store_processes: false, ..state() };
         let store =
             |one: &ChaosStep| matches!(one, ChaosStep::Begin { fault: Action::Node(_) | Action::Postgres(_), .. });
         assert!(!draw_series(3, 200, &state).iter().any(store));
