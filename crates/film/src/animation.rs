@@ -217,15 +217,20 @@ impl Animation {
     pub fn together(films: Vec<Film>, sync_points: &[SyncPoint]) -> Animation {
         let mut steps: Vec<AnimationStep> = Vec::new();
         for (index, sync_point) in sync_points.iter().enumerate() {
-            let from = |track: usize| steps.last().map_or(0, |step| step.frames[track]);
-            let moves = |track: usize| sync_point.run.is_none_or(|run| run == track);
-            let frame =
-                |(track, film)| if moves(track) { sync_point.frame_in(film, from(track)) } else { Some(from(track)) };
-            let frames = films.iter().enumerate().map(frame);
+            let current_frame = |track: usize| steps.last().map_or(0, |step| step.frames[track]);
+            let track_moves = |track: usize| sync_point.run.is_none_or(|run| run == track);
+            let next_frame = |(track, film)| {
+                if track_moves(track) {
+                    sync_point.frame_in(film, current_frame(track))
+                } else {
+                    Some(current_frame(track))
+                }
+            };
+            let frames = films.iter().enumerate().map(next_frame);
             let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
-            let happens =
-                (0..films.len()).any(|track| moves(track) && sync_point.is_in(&films[track].frames[frames[track]]));
-            if sync_point.moment == SyncMoment::Expired && !happens {
+            let is_reached = (0..films.len())
+                .any(|track| track_moves(track) && sync_point.is_shown_in(&films[track].frames[frames[track]]));
+            if sync_point.moment == SyncMoment::Expired && !is_reached {
                 continue;
             }
             if matches!(sync_point.moment, SyncMoment::Start | SyncMoment::End)
@@ -304,34 +309,36 @@ impl SyncPoint {
     fn frame_in(&self, film: &Film, from: usize) -> Option<usize> {
         let last = film.frames.len().saturating_sub(1);
         let first = if self.moment == SyncMoment::Reply { from + 1 } else { from };
-        match (first..=last).find(|index| self.is_in(&film.frames[*index])) {
+        match (first..=last).find(|index| self.is_shown_in(&film.frames[*index])) {
             _ if self.moment == SyncMoment::End => film.is_over.then_some(last),
             // The last frame of a live run may still be completed.
             Some(index) => (index < last || index == 0 || film.is_over).then_some(index),
             // Time also passes for a lock that does not expire, beside one that does.
             None if self.moment == SyncMoment::Expired => {
-                let waits = |change| {
+                let is_only_waiting = |change| {
                     matches!(change, FrameChange::TimeSkips(_) | FrameChange::Replied(MessageVerb::Auxiliary(_), _))
                 };
-                let later = film.frames.iter().skip(from + 1);
-                film.is_over.then(|| from + later.take_while(|frame| waits(frame.change)).count())
+                let later_frames = film.frames.iter().skip(from + 1);
+                film.is_over.then(|| from + later_frames.take_while(|frame| is_only_waiting(frame.change)).count())
             }
             None => film.is_over.then_some(from),
         }
     }
 
-    fn is_in(&self, frame: &Frame) -> bool {
-        let is_about = frame.who.contains(&self.replica);
+    fn is_shown_in(&self, frame: &Frame) -> bool {
+        let is_about_replica = frame.who.contains(&self.replica);
         let replica = frame.replica(&self.replica);
         match self.moment {
             SyncMoment::Start => true,
-            SyncMoment::Due => is_about && frame.change == FrameChange::Due,
+            SyncMoment::Due => is_about_replica && frame.change == FrameChange::Due,
             SyncMoment::Reply => matches!(frame.change, FrameChange::Replied(..)),
             SyncMoment::Asks => {
-                is_about && matches!(frame.change, FrameChange::Sent(MessageVerb::Acquire | MessageVerb::Rescue))
+                is_about_replica
+                    && matches!(frame.change, FrameChange::Sent(MessageVerb::Acquire | MessageVerb::Rescue))
             }
             SyncMoment::Answered => {
-                is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Acquire | MessageVerb::Rescue, _))
+                is_about_replica
+                    && matches!(frame.change, FrameChange::Replied(MessageVerb::Acquire | MessageVerb::Rescue, _))
             }
             SyncMoment::HasNodes => {
                 let stuck = frame.messages.iter().filter(|message| message.is_stuck && message.replica == self.replica);
@@ -340,27 +347,30 @@ impl SyncPoint {
             SyncMoment::Runs => replica.is_some_and(|replica| replica.is_running),
             SyncMoment::Skips => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
             SyncMoment::Renews => {
-                is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Auxiliary(CommandName::Renew), _))
+                is_about_replica
+                    && matches!(frame.change, FrameChange::Replied(MessageVerb::Auxiliary(CommandName::Renew), _))
             }
             SyncMoment::RenewalStuck => {
-                is_about && frame.change == FrameChange::Sent(MessageVerb::Auxiliary(CommandName::Renew))
+                is_about_replica && frame.change == FrameChange::Sent(MessageVerb::Auxiliary(CommandName::Renew))
             }
             SyncMoment::RetryRefused => {
-                is_about
+                is_about_replica
                     && frame.change == FrameChange::Replied(MessageVerb::Acquire, MessageAnswer::No)
                     && replica.is_some_and(|replica| replica.is_retry)
             }
             SyncMoment::Down => matches!(frame.change, FrameChange::StoreDown(_)),
             SyncMoment::Restarted => matches!(frame.change, FrameChange::StoreBack(_)),
-            SyncMoment::Drains => is_about && frame.change == FrameChange::Drains,
+            SyncMoment::Drains => is_about_replica && frame.change == FrameChange::Drains,
             SyncMoment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),
-            SyncMoment::Pays => is_about && frame.change == FrameChange::Sent(MessageVerb::Pay),
-            SyncMoment::Settled => is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Pay, _)),
+            SyncMoment::Pays => is_about_replica && frame.change == FrameChange::Sent(MessageVerb::Pay),
+            SyncMoment::Settled => {
+                is_about_replica && matches!(frame.change, FrameChange::Replied(MessageVerb::Pay, _))
+            }
             SyncMoment::Ends => replica.is_some_and(|replica| replica.state().is_final()),
             SyncMoment::Paused => replica.is_some_and(|replica| replica.is_paused()),
-            SyncMoment::Resumed => is_about && frame.change == FrameChange::Resumed,
+            SyncMoment::Resumed => is_about_replica && frame.change == FrameChange::Resumed,
             SyncMoment::Crashed => replica.is_some_and(|replica| replica.health == Health::Crashed),
-            SyncMoment::CutOff => is_about && matches!(frame.changed_faults.first(), Some(Fault::Cut { .. })),
+            SyncMoment::CutOff => is_about_replica && matches!(frame.changed_faults.first(), Some(Fault::Cut { .. })),
             SyncMoment::TimeSkips => matches!(frame.change, FrameChange::TimeSkips(_)),
             SyncMoment::Expired => frame.change == FrameChange::Expired,
             SyncMoment::End => false,

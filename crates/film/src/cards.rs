@@ -1,4 +1,6 @@
 //! Chooses the two replicas that have a card. The others are shown compactly.
+//!
+//! A card is the large box on the stage that shows one replica's code and state.
 
 use crate::{Frame, FrameChange, Health, ReplicaSnapshot, StageConfig, WorkloadKind};
 
@@ -11,32 +13,33 @@ impl Frame {
         let has_just_left = |replica: &ReplicaSnapshot| {
             self.replicas.len() <= MAX_CARDS && replica.has_grant && replica.tick == self.ticks.len().checked_sub(1)
         };
-        let stays = |replica: &&ReplicaSnapshot| {
+        let is_present = |replica: &&ReplicaSnapshot| {
             replica.health != Health::Exited || has_just_left(replica) || config.workload == WorkloadKind::Application
         };
-        self.replicas.iter().filter(stays).collect()
+        self.replicas.iter().filter(is_present).collect()
     }
 
     /// The names on the cards, from left to right: the replicas that were pinned last, then the one that a fault has
     /// hit, then the holder. A replica that had a card before, in `previous`, keeps its side, but the run's first
     /// replica is always on the left, as it is in a run of two.
     pub fn card_replicas(&self, config: &StageConfig, pinned: &[String], previous: &[String]) -> Vec<String> {
-        let mut chosen = self.present(config);
-        if chosen.len() <= MAX_CARDS {
-            return chosen.into_iter().map(|replica| replica.name.clone()).collect();
+        let mut candidates = self.present(config);
+        if candidates.len() <= MAX_CARDS {
+            return candidates.into_iter().map(|replica| replica.name.clone()).collect();
         }
-        let faulty = self.faults.iter().filter_map(|fault| self.replica(fault.replica()?));
-        let faulted = faulty.max_by_key(|replica| replica.has_grant).map(|replica| &replica.name);
-        chosen.sort_by_key(|replica| {
+        let faulted_replicas = self.faults.iter().filter_map(|fault| self.replica(fault.replica()?));
+        let faulted_name = faulted_replicas.max_by_key(|replica| replica.has_grant).map(|replica| &replica.name);
+        candidates.sort_by_key(|replica| {
             let name = &replica.name;
             // On timers, everybody moves at once, and the cards would change with every frame.
-            let moves = !config.is_on_timers && self.who == [name.as_str()];
+            let is_moving = !config.is_on_timers && self.who == [name.as_str()];
+            // The reasons for a card, the strongest first. Arrays compare element by element.
             let priorities = [
-                moves && config.workload == WorkloadKind::Calls,
-                faulted == Some(name),
+                is_moving && config.workload == WorkloadKind::Calls,
+                faulted_name == Some(name),
                 self.store.is_held_by(name),
                 replica.is_running,
-                moves,
+                is_moving,
                 self.bank
                     .payments
                     .iter()
@@ -47,10 +50,10 @@ impl Frame {
             ];
             std::cmp::Reverse((pinned.iter().position(|pin| pin == name), priorities))
         });
-        let mut names: Vec<String> = chosen[..MAX_CARDS].iter().map(|replica| replica.name.clone()).collect();
+        let mut names: Vec<String> = candidates[..MAX_CARDS].iter().map(|replica| replica.name.clone()).collect();
         names.sort();
-        let has_first = names.first() == config.replicas.first();
-        if !has_first && (previous.first() == names.get(1) || previous.get(1) == names.first()) {
+        let starts_with_first_replica = names.first() == config.replicas.first();
+        if !starts_with_first_replica && (previous.first() == names.get(1) || previous.get(1) == names.first()) {
             names.reverse();
         }
         names

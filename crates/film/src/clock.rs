@@ -11,9 +11,10 @@ use crate::focus::slot_of;
 /// How long before its first tick a film opens.
 pub(crate) const OPENING_MS: i64 = 1000;
 
+/// Converts times of the log, in microseconds, into the time that the stage shows, in milliseconds.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct StageClock {
-    /// A moment of the log: the first tick or call, if there is one.
+    /// The log time at which the clock is anchored: that of the first tick or call, if there is one.
     origin_us: u64,
     /// What the clock reads at that moment.
     pub(crate) origin_ms: i64,
@@ -34,33 +35,33 @@ impl StageClock {
         let Event { at_us, kind: Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. }, .. } = log.first()? else {
             return None;
         };
-        let wall = StageClock { origin_us: *at_us, origin_ms: *wall_ms, ..StageClock::default() };
+        let wall_clock = StageClock { origin_us: *at_us, origin_ms: *wall_ms, ..StageClock::default() };
         let setup = &excerpt.setup;
         let is_on_timers = setup.application.is_some() || (setup.cron && setup.start_time.is_none());
-        let before_first = excerpt.events.iter().take_while(|event| slot_of(&event.kind).is_none());
-        let earlier = excerpt.lead_in.iter().chain(before_first);
-        let earlier_ms = earlier.copied().map(skip_ms).fold(0, i64::saturating_add_unsigned);
-        let of_first_move = excerpt.events.iter().find_map(|event| {
+        let before_first_tick = excerpt.events.iter().take_while(|event| slot_of(&event.kind).is_none());
+        let earlier_events = excerpt.lead_in.iter().chain(before_first_tick);
+        let skipped_before_ms = earlier_events.copied().map(skip_ms).fold(0, i64::saturating_add_unsigned);
+        let first_move_clock = excerpt.events.iter().find_map(|event| {
             let (origin_ms, is_scripted) = match (&event.kind, slot_of(&event.kind)) {
                 (Kind::StepBegan { action: Action::Call(_), .. }, _) => (0, false),
-                (_, Some(_)) if is_on_timers => (wall.ms(event.at_us), false),
-                (_, slot) => (slot?.fire_ms.saturating_add(earlier_ms), true),
+                (_, Some(_)) if is_on_timers => (wall_clock.ms(event.at_us), false),
+                (_, slot) => (slot?.fire_ms.saturating_add(skipped_before_ms), true),
             };
             Some(StageClock { origin_us: event.at_us, origin_ms, is_scripted, skips: Vec::new() })
         });
-        let of_script = || {
+        let script_clock = || {
             excerpt.events.iter().find_map(|event| match event.kind {
                 Kind::TimeSet { time_ms } => Some(StageClock::before(time_ms)),
                 _ => None,
             })
         };
-        let skips = skips(excerpt.lead_in.iter().chain(&excerpt.events).copied());
-        Some(StageClock { skips, ..of_first_move.or_else(of_script).unwrap_or(wall) })
+        let skips = time_skips(excerpt.lead_in.iter().chain(&excerpt.events).copied());
+        Some(StageClock { skips, ..first_move_clock.or_else(script_clock).unwrap_or(wall_clock) })
     }
 
     /// What the clock reads at a time of the log.
     pub fn ms(&self, at_us: u64) -> i64 {
-        let since_ms = self.passed_ms(at_us).saturating_sub(self.passed_ms(self.origin_us));
+        let since_ms = self.elapsed_with_skips_ms(at_us).saturating_sub(self.elapsed_with_skips_ms(self.origin_us));
         self.origin_ms.saturating_add(since_ms)
     }
 
@@ -75,8 +76,9 @@ impl StageClock {
         clocks.min_by_key(|clock| clock.origin_us)
     }
 
-    /// On timers, a clock counts only the skips since its own first tick. This makes it count from an earlier job's.
-    pub(crate) fn set_by(self, earliest: &StageClock) -> StageClock {
+    /// This clock with the origin of an earlier job's clock. On timers, a clock would otherwise count only the skips
+    /// since its own first tick.
+    pub(crate) fn aligned_with(self, earliest: &StageClock) -> StageClock {
         if self.is_scripted || earliest.is_scripted { self } else { StageClock { skips: self.skips, ..*earliest } }
     }
 
@@ -84,7 +86,7 @@ impl StageClock {
         self.skips.iter().any(|(skip_us, _)| times_us.contains(skip_us))
     }
 
-    fn passed_ms(&self, at_us: u64) -> i64 {
+    fn elapsed_with_skips_ms(&self, at_us: u64) -> i64 {
         let skipped = self.skips.iter().filter(|(skip_us, _)| *skip_us <= at_us);
         skipped.fold((at_us / 1000).cast_signed(), |sum, (_, ms)| sum.saturating_add_unsigned(*ms))
     }
@@ -106,8 +108,9 @@ pub(crate) fn skip_ms(event: &Event) -> u64 {
     }
 }
 
-/// The `elapse` steps that did not fail, and the time that a replay has repeated.
-fn skips<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(u64, u64)> {
+/// The log time and the length in milliseconds of each skip: the `elapse` steps that did not fail, and the time that a
+/// replay has repeated.
+fn time_skips<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(u64, u64)> {
     let mut skips = Vec::new();
     for event in events {
         match &event.kind {

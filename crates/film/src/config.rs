@@ -109,27 +109,32 @@ impl StageConfig {
     pub(crate) fn of_job(setup: &Setup, job: &str, workload: WorkloadKind) -> StageConfig {
         let job =
             setup.catalog().into_iter().find(|listed| listed.name == job).unwrap_or_else(|| Schedule::new(job, ""));
-        let common = StageConfig::common(setup, &job, workload);
-        let own = setup
+        let common = StageConfig::without_exceptions(setup, &job, workload);
+        let replica_configs = setup
             .replica
             .keys()
-            .map(|name| (name.clone(), StageConfig::common(&setup.of_replica(name), &job, workload)));
-        StageConfig { exceptions: own.filter(|(_, own)| own.lines != common.lines).collect(), ..common }
+            .map(|name| (name.clone(), StageConfig::without_exceptions(&setup.of_replica(name), &job, workload)));
+        StageConfig {
+            exceptions: replica_configs.filter(|(_, replica_config)| replica_config.lines != common.lines).collect(),
+            ..common
+        }
     }
 
     /// The configuration with the listing of this replica.
     pub fn of_replica(&self, name: &str) -> &StageConfig {
-        self.exceptions.iter().find(|(of, _)| of == name).map_or(self, |(_, own)| own)
+        self.exceptions.iter().find(|(replica, _)| replica == name).map_or(self, |(_, replica_config)| replica_config)
     }
 
-    fn common(setup: &Setup, job: &Schedule, workload: WorkloadKind) -> StageConfig {
+    fn without_exceptions(setup: &Setup, job: &Schedule, workload: WorkloadKind) -> StageConfig {
         let info = setup.info(&setup.strategy);
         let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
         // What goes wrong with a key that is read before it is written has nothing to do with its expiry.
-        let looks_first = body.iter().any(|(anchor, _)| *anchor == Anchor::Look);
+        let reads_before_writing = body.iter().any(|(anchor, _)| *anchor == Anchor::Look);
         let store = match info.map_or(LockAt::Hidden, |info| info.lock_at) {
             LockAt::Nowhere => StoreKind::Catalog,
-            LockAt::Keys { nodes: 1, .. } if looks_first || workload == WorkloadKind::Calls => StoreKind::PlainKey,
+            LockAt::Keys { nodes: 1, .. } if reads_before_writing || workload == WorkloadKind::Calls => {
+                StoreKind::PlainKey
+            }
             LockAt::Keys { nodes: 1, .. } => StoreKind::LeaseKey,
             LockAt::Keys { nodes, .. } => StoreKind::Nodes(nodes),
             LockAt::LocksRow => StoreKind::LeaseRow,
@@ -143,14 +148,14 @@ impl StageConfig {
             renews: setup.renew,
             retries: setup.retry,
         };
-        let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
+        let checks_lease = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
         let variant = setup.strategy.variant.as_ref().and_then(|name| info?.variant(name));
         let stores = info.map_or(&[][..], |info| info.uses);
         StageConfig {
             strategy: setup.strategy.to_string(),
-            lines: lines(job, setup, body, checks, &setup.guard),
+            lines: listing_lines(job, setup, body, checks_lease, &setup.guard),
             schedule: job.name.clone(),
-            cron: expression(job, setup),
+            cron: cron_expression(job, setup),
             ignores_cron: ignores_cron(job, setup),
             replicas: setup.replicas.clone(),
             store,
@@ -188,7 +193,7 @@ impl StageConfig {
     pub fn add_retry(&mut self) {
         self.rules.retries = true;
         self.lines = with_retry(std::mem::take(&mut self.lines), "retryLater(tick)");
-        self.exceptions.iter_mut().for_each(|(_, own)| own.add_retry());
+        self.exceptions.iter_mut().for_each(|(_, replica_config)| replica_config.add_retry());
     }
 
     pub fn has_lock(&self) -> bool {
@@ -205,10 +210,17 @@ fn ignores_cron(job: &Schedule, setup: &Setup) -> bool {
     job.follows_every_s() && !setup.cron
 }
 
-/// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
-fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<ListingLine> {
+/// The job's code as a replica's card shows it: the annotation, the signature and `body`. Without `checks_lease`, the
+/// payment is unconditional.
+fn listing_lines(
+    job: &Schedule,
+    setup: &Setup,
+    body: listing::Listing,
+    checks_lease: bool,
+    guards: &[Guard],
+) -> Vec<ListingLine> {
     // If no timer keeps the period, the listing names none.
-    let cron = if ignores_cron(job, setup) { "${job.cron}".to_owned() } else { expression(job, setup) };
+    let cron = if ignores_cron(job, setup) { "${job.cron}".to_owned() } else { cron_expression(job, setup) };
     let annotation = match (cron.strip_prefix("@every "), job.time_zone.as_str()) {
         (Some(period), _) => format!("@Scheduled(fixedRateString = \"{period}\")"),
         (None, "UTC") => format!("@Scheduled(cron = \"{cron}\")"),
@@ -216,19 +228,25 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
     };
     let head = [
         ListingLine { anchor: Some(Anchor::Tick), text: annotation },
-        ListingLine { anchor: None, text: format!("void {}() {{", method(&job.name)) },
+        ListingLine { anchor: None, text: format!("void {}() {{", method_name(&job.name)) },
     ];
-    let taken = body.iter().filter(|(anchor, _)| matches!(anchor, Anchor::Look | Anchor::Acquire));
-    let lock = taken.filter_map(|(_, text)| text.strip_prefix("var ")?.split(' ').next()).next_back().unwrap_or("lock");
-    let body = body.iter().filter(|(anchor, _)| checks || *anchor != Anchor::Check).map(|(anchor, text)| {
-        let text = if checks { text } else { text.trim_start() };
-        ListingLine { anchor: Some(*anchor), text: format!("  {}", text.replace("pay(total)", &payment(lock, guards))) }
+    let acquiring_lines = body.iter().filter(|(anchor, _)| matches!(anchor, Anchor::Look | Anchor::Acquire));
+    let lock_variable = acquiring_lines
+        .filter_map(|(_, text)| text.strip_prefix("var ")?.split(' ').next())
+        .next_back()
+        .unwrap_or("lock");
+    let body = body.iter().filter(|(anchor, _)| checks_lease || *anchor != Anchor::Check).map(|(anchor, text)| {
+        let text = if checks_lease { text } else { text.trim_start() };
+        ListingLine {
+            anchor: Some(*anchor),
+            text: format!("  {}", text.replace("pay(total)", &payment_call(lock_variable, guards))),
+        }
     });
     let mut lines: Vec<ListingLine> = head.into_iter().chain(body).collect();
     let renews = setup.renew && setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
-    let work = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
-    if let Some(work) = work.filter(|_| renews) {
-        lines.insert(work, ListingLine { anchor: None, text: format!("  {lock}.renewInBackground();") });
+    let work_index = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
+    if let Some(work_index) = work_index.filter(|_| renews) {
+        lines.insert(work_index, ListingLine { anchor: None, text: format!("  {lock_variable}.renewInBackground();") });
     }
     if setup.acquire_timeout_ms > 0 {
         let call = format!("waitFor(JOB, \"{}\")", crate::span(setup.acquire_timeout_ms));
@@ -252,13 +270,14 @@ fn with_retry(mut lines: Vec<ListingLine>, call: &str) -> Vec<ListingLine> {
     lines
 }
 
-/// Sets the done mark after the payment. Unless the job `reads` it before the work, only a retry does.
-fn with_done_mark(plain: Vec<ListingLine>, reads: bool) -> Vec<ListingLine> {
+/// Adds the line that sets the done mark after the payment. With `reads_mark`, the job also reads the mark before its
+/// work. Otherwise only a retry reads it.
+fn with_done_mark(plain_lines: Vec<ListingLine>, reads_mark: bool) -> Vec<ListingLine> {
     let mut lines = Vec::new();
     let mut open_blocks = 0;
-    for ListingLine { anchor, text } in plain {
+    for ListingLine { anchor, text } in plain_lines {
         let mut add = |anchor, text: String| lines.push(ListingLine { anchor, text });
-        if reads && anchor == Some(Anchor::Work) {
+        if reads_mark && anchor == Some(Anchor::Work) {
             add(Some(Anchor::ReadMark), "  if (!isDone(tick)) {".to_owned());
             open_blocks += 1;
         }
@@ -281,14 +300,14 @@ fn with_done_mark(plain: Vec<ListingLine>, reads: bool) -> Vec<ListingLine> {
 }
 
 /// The call that pays, with what the bank's checks need.
-fn payment(lock: &str, guards: &[Guard]) -> String {
+fn payment_call(lock: &str, guards: &[Guard]) -> String {
     let fence = if guards.iter().any(|guard| guard.needs_epoch()) { format!(", {lock}.fence") } else { String::new() };
     let key = if guards.contains(&Guard::UniqueSlot) { ", tickTime()" } else { "" };
     format!("pay(total{fence}{key})")
 }
 
 /// The job's schedule. A built-in one follows the clock, so it is written as a cron expression if one fits.
-fn expression(job: &Schedule, setup: &Setup) -> String {
+fn cron_expression(job: &Schedule, setup: &Setup) -> String {
     let every_s = setup.every_s;
     match every_s {
         _ if !job.follows_every_s() => job.cron.clone(),
@@ -300,7 +319,7 @@ fn expression(job: &Schedule, setup: &Setup) -> String {
 }
 
 /// A job's name in camel case.
-fn method(job: &str) -> String {
+fn method_name(job: &str) -> String {
     let mut words = job.split(|letter: char| !letter.is_alphanumeric());
     let first = words.next().unwrap_or_default().to_owned();
     words.fold(first, |name, word| name + &crate::caption::capitalized(word))
@@ -361,7 +380,7 @@ mod tests {
     #[test]
     fn the_time_to_wait_for_a_lock_does_not_look_like_its_lease() {
         let setup = Setup { acquire_timeout_ms: 30_000, ..Setup::by_hand() };
-        let shown = lines(&Schedule::new("job", "* * * * *"), &setup, listing::GENERAL, true, &[]);
+        let shown = listing_lines(&Schedule::new("job", "* * * * *"), &setup, listing::GENERAL, true, &[]);
         assert_eq!(shown[2].text, format!("  var lock = waitFor(JOB, \"{}\");", crate::span(30_000)));
     }
 

@@ -34,13 +34,13 @@ enum FleetPhase {
     StepAll,
 }
 
-/// The frames with an index in `breaks` are not joined with earlier ones.
+/// Merges each group of frames into one. A frame whose index is in `merge_boundaries` is not merged with earlier ones.
 pub(crate) fn merge_frames(
     config: &StageConfig,
     frames: Vec<Frame>,
-    breaks: &BTreeMap<usize, StepScope>,
+    merge_boundaries: &BTreeMap<usize, StepScope>,
 ) -> Vec<Frame> {
-    let ends = ends_of_groups(&frames, breaks);
+    let ends = group_end_indices(&frames, merge_boundaries);
     let mut merged: Vec<Frame> = Vec::new();
     let mut group = Vec::new();
     for (index, frame) in frames.into_iter().enumerate() {
@@ -55,17 +55,20 @@ pub(crate) fn merge_frames(
     merged
 }
 
-fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, StepScope>) -> BTreeSet<usize> {
+fn group_end_indices(frames: &[Frame], merge_boundaries: &BTreeMap<usize, StepScope>) -> BTreeSet<usize> {
     let mut ends = BTreeSet::from([0]);
     let mut segment = FrameSegment::default();
     for (index, (before, frame)) in (1..).zip(frames.iter().zip(frames.iter().skip(1))) {
-        let is_next_holder = segment.last_of.contains_key(&FleetPhase::Paying) && has_new_grant(before, frame);
-        if breaks.contains_key(&index) || before.ticks.len() != frame.ticks.len() || is_next_holder {
+        let is_next_holder =
+            segment.last_frame_by_phase.contains_key(&FleetPhase::Paying) && has_new_grant(before, frame);
+        if merge_boundaries.contains_key(&index) || before.ticks.len() != frame.ticks.len() || is_next_holder {
             ends.extend(segment.end());
         }
         let running = [before, frame].map(Frame::running);
-        let is_step_all =
-            breaks.range(..=index).next_back().is_some_and(|(_, step_scope)| *step_scope == StepScope::Several);
+        let is_step_all = merge_boundaries
+            .range(..=index)
+            .next_back()
+            .is_some_and(|(_, step_scope)| *step_scope == StepScope::Several);
         match phase_of(frame, segment.phase) {
             Some(_) if is_step_all => segment.add(index, FleetPhase::StepAll, running),
             None if is_step_all && frame.change == FrameChange::GivesUp => {
@@ -83,28 +86,29 @@ fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, StepScope>) -> BTre
 struct FrameSegment {
     /// The phase of the latest frame.
     phase: Option<FleetPhase>,
-    last_of: BTreeMap<FleetPhase, usize>,
-    most_running: usize,
-    /// The frame in which the jobs rose to that number, if they overlap.
-    peak: Option<usize>,
+    last_frame_by_phase: BTreeMap<FleetPhase, usize>,
+    max_running_jobs: usize,
+    /// The frame in which the running jobs rose to `max_running_jobs`, if they overlap.
+    peak_frame: Option<usize>,
 }
 
 impl FrameSegment {
     /// Takes the number of running jobs before the frame, and in it.
-    fn add(&mut self, index: usize, phase: FleetPhase, [before, running]: [usize; 2]) {
-        let is_still_at_peak = phase == FleetPhase::StepAll && self.peak.is_some() && running == self.most_running;
-        if running > self.most_running.max(before).max(1) || is_still_at_peak {
-            self.most_running = running;
-            self.peak = Some(index);
+    fn add(&mut self, index: usize, phase: FleetPhase, [running_before, running]: [usize; 2]) {
+        let is_still_at_peak =
+            phase == FleetPhase::StepAll && self.peak_frame.is_some() && running == self.max_running_jobs;
+        if running > self.max_running_jobs.max(running_before).max(1) || is_still_at_peak {
+            self.max_running_jobs = running;
+            self.peak_frame = Some(index);
         }
         self.phase = Some(phase);
-        self.last_of.insert(phase, index);
+        self.last_frame_by_phase.insert(phase, index);
     }
 
     /// Returns the indices of the frames to keep, and begins the next segment.
     fn end(&mut self) -> impl Iterator<Item = usize> + use<> {
-        let FrameSegment { last_of, peak, .. } = std::mem::take(self);
-        last_of.into_values().chain(peak)
+        let FrameSegment { last_frame_by_phase, peak_frame, .. } = std::mem::take(self);
+        last_frame_by_phase.into_values().chain(peak_frame)
     }
 }
 

@@ -16,6 +16,7 @@ use crate::excerpt::attempt_of;
 /// A script with more ticks than this opens at one of them.
 const MAX_TICKS_SHOWN_TOGETHER: usize = 4;
 
+/// The part of a run that a film shows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Focus {
     /// Every tick of this job since the last reset.
@@ -31,8 +32,8 @@ impl Focus {
         let range = range_between_resets(&log, log.len());
         let ticks = first_events(&log, range.clone(), |_| true);
         let slots: HashSet<&Slot> = ticks.iter().map(|(_, slot)| *slot).collect();
-        let current = results.iter().rev().filter(|result| slots.contains(&result.slot));
-        let Some(worst) = current.max_by_key(|result| (result.outcome, result.notes.len())) else {
+        let results_since_reset = results.iter().rev().filter(|result| slots.contains(&result.slot));
+        let Some(worst) = results_since_reset.max_by_key(|result| (result.outcome, result.notes.len())) else {
             return Focus::first_job(&log);
         };
         let needs_single_tick = |event: &&Event| match &event.kind {
@@ -53,25 +54,25 @@ impl Focus {
     }
 
     pub fn job_of_event(log: &[Event], seq: u64) -> Option<&str> {
-        let at = log.binary_search_by_key(&seq, |event| event.seq).ok()?;
-        let of_tick = tick_of_last(&log[..=at]).map(|slot| slot.schedule.as_str());
-        of_tick.or(job_of(&log[at].kind).map(|job| job.schedule))
+        let event_index = log.binary_search_by_key(&seq, |event| event.seq).ok()?;
+        let job_of_tick = tick_of_last_event(&log[..=event_index]).map(|slot| slot.schedule.as_str());
+        job_of_tick.or(job_of(&log[event_index].kind).map(|job| job.schedule))
     }
 
     /// The focus that shows what `job` was doing at the event `seq`, which may belong to another job.
     pub fn of_job_at(log: &[Event], index: &LogIndex, seq: u64, job: &str, current: &Focus) -> Focus {
-        let Ok(at) = log.binary_search_by_key(&seq, |event| event.seq) else { return current.clone() };
-        if matches!(current, Focus::Job(_)) && !log[at..].iter().any(is_reset) {
+        let Ok(event_index) = log.binary_search_by_key(&seq, |event| event.seq) else { return current.clone() };
+        if matches!(current, Focus::Job(_)) && !log[event_index..].iter().any(is_reset) {
             return Focus::Job(job.to_owned());
         }
-        let latest = || {
+        let latest_tick = || {
             let main_events = index.without_details(log);
             let range = range_between_resets(&main_events, main_events.partition_point(|event| event.seq < seq));
             let ticks = first_events(&main_events, range, |slot| slot.schedule == job);
             ticks.iter().rfind(|(first, _)| main_events[*first].seq <= seq).or(ticks.first()).map(|(_, slot)| *slot)
         };
-        let own = tick_of_last(&log[..=at]).filter(|slot| slot.schedule == job);
-        own.or_else(latest).map_or_else(|| Focus::Job(job.to_owned()), |slot| Focus::Tick(slot.clone()))
+        let tick_of_event = tick_of_last_event(&log[..=event_index]).filter(|slot| slot.schedule == job);
+        tick_of_event.or_else(latest_tick).map_or_else(|| Focus::Job(job.to_owned()), |slot| Focus::Tick(slot.clone()))
     }
 
     pub fn job(&self) -> &str {
@@ -91,25 +92,25 @@ impl Focus {
 
     /// The job that has the first tick, or else the lock of the last call, or else the first job in the catalog.
     pub(crate) fn first_job(log: &[&Event]) -> Focus {
-        let fired = log.iter().find_map(|event| slot_of(&event.kind)).map(|slot| slot.schedule.clone());
-        let listed = || match &log.first()?.kind {
+        let first_fired_job = log.iter().find_map(|event| slot_of(&event.kind)).map(|slot| slot.schedule.clone());
+        let first_catalog_job = || match &log.first()?.kind {
             Kind::Began { setup, .. } | Kind::Undone { setup, .. } => {
                 setup.catalog().into_iter().next().map(|job| job.name)
             }
             _ => None,
         };
-        let called = || {
+        let last_called_lock = || {
             log.iter().rev().find_map(|event| match &event.kind {
                 Kind::StepBegan { action: Action::Call(call), .. } => Some(call.lock.clone()),
                 _ => None,
             })?
         };
-        Focus::Job(fired.or_else(called).or_else(listed).unwrap_or_default())
+        Focus::Job(first_fired_job.or_else(last_called_lock).or_else(first_catalog_job).unwrap_or_default())
     }
 }
 
 /// The tick that the last of these events names, or that its attempt is about.
-fn tick_of_last(events: &[Event]) -> Option<&Slot> {
+fn tick_of_last_event(events: &[Event]) -> Option<&Slot> {
     let last = &events.last()?.kind;
     slot_of(last).or_else(|| {
         let attempt = attempt_of(last)?;
@@ -138,8 +139,8 @@ pub(crate) fn first_events<'a>(
     is_wanted: impl Fn(&Slot) -> bool,
 ) -> Vec<(usize, &'a Slot)> {
     let mut seen = HashSet::new();
-    let named = range.filter_map(|index| Some((index, slot_of(&log[index].kind)?)));
-    let mut ticks: Vec<_> = named.filter(|(_, slot)| is_wanted(slot)).collect();
+    let tick_events = range.filter_map(|index| Some((index, slot_of(&log[index].kind)?)));
+    let mut ticks: Vec<_> = tick_events.filter(|(_, slot)| is_wanted(slot)).collect();
     ticks.dedup_by_key(|(_, slot)| *slot);
     ticks.retain(|(_, slot)| seen.insert(*slot));
     ticks

@@ -123,6 +123,7 @@ pub enum FrameChange {
     AppFault(crate::AppFault),
 }
 
+/// What a replica's card shows in one frame. An `Anchor` names a line of the job's code on that card.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaSnapshot {
     pub name: String,
@@ -350,12 +351,12 @@ impl Frame {
     /// The commands to the lock's store that are on their way, and their replies. A rollback is left out, because the
     /// refused command before it says more.
     pub fn commands(&self) -> impl DoubleEndedIterator<Item = &WireMessage> {
-        let has_left =
+        let was_sent =
             |message: &&WireMessage| !message.is_stuck && message.reply.as_deref() != Some(crate::short_text::NOT_SENT);
         let is_rollback = |message: &WireMessage| message.verb == Some(MessageVerb::Auxiliary(CommandName::Rollback));
         self.messages
             .iter()
-            .filter(has_left)
+            .filter(was_sent)
             .filter(move |message| !message.statement.is_empty() && !is_rollback(message))
     }
 
@@ -408,15 +409,15 @@ impl ReplicaSnapshot {
             path.extend(self.state().is_final().then_some(TaskState::Lost));
             return path;
         }
-        let of_line = match self.marker {
+        let state_of_line = match self.marker {
             _ if self.has_found_mark => return path,
             Some(Anchor::Look | Anchor::Acquire | Anchor::ReadMark) => TaskState::Acquiring,
             Some(Anchor::Work | Anchor::Check | Anchor::Pay | Anchor::Mark) => TaskState::Running,
             Some(Anchor::Release) => TaskState::Releasing,
             Some(Anchor::Tick | Anchor::Skip | Anchor::Audit) | None => return path,
         };
-        if self.state() < of_line {
-            path.push(of_line);
+        if self.state() < state_of_line {
+            path.push(state_of_line);
         }
         path
     }

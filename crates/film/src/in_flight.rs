@@ -17,14 +17,14 @@ pub(crate) struct InFlightMessages {
     /// At most one message for each link. A message stays here after its sender has given up.
     stuck: Vec<WireMessage>,
     /// The unanswered commands whose reply a link has thrown away.
-    lost: Vec<CommandKey>,
+    lost_replies: Vec<CommandKey>,
 }
 
 impl InFlightMessages {
     /// Returns the message that a link had held back, unless one of the remaining `faults` still does.
     pub fn release_stuck(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<WireMessage> {
-        let is_free = |message: &WireMessage| message.is_on(replica, endpoint) && !is_blocked(message, faults);
-        let index = self.stuck.iter().position(is_free)?;
+        let is_unblocked = |message: &WireMessage| message.is_on(replica, endpoint) && !is_blocked(message, faults);
+        let index = self.stuck.iter().position(is_unblocked)?;
         Some(WireMessage { is_stuck: false, ..self.stuck.remove(index) })
     }
 
@@ -37,15 +37,15 @@ impl InFlightMessages {
         faults: &[Fault],
     ) -> Option<WireMessage> {
         let message = WireMessage { verb: Some(verb), ..message };
-        self.lost.retain(|lost| *lost != key);
+        self.lost_replies.retain(|lost| *lost != key);
         self.unanswered.insert(key, (verb, message.clone()));
-        self.pass(message, faults)
+        self.pass_or_hold(message, faults)
     }
 
-    /// Holds back the reply to a command if its link says so, and then returns the command's verb.
-    pub fn holds_reply(&mut self, key: &CommandKey, reply: &str, faults: &[Fault]) -> Option<MessageVerb> {
+    /// Holds back the reply to a command if a fault blocks its link. Returns the command's verb in that case.
+    pub fn hold_reply_if_blocked(&mut self, key: &CommandKey, reply: &str, faults: &[Fault]) -> Option<MessageVerb> {
         let (verb, message) = self.unanswered.get(key)?.clone();
-        self.pass(WireMessage { reply: Some(reply.to_owned()), ..message }, faults).is_none().then_some(verb)
+        self.pass_or_hold(WireMessage { reply: Some(reply.to_owned()), ..message }, faults).is_none().then_some(verb)
     }
 
     /// Returns the command that a reply or a timeout belongs to.
@@ -59,12 +59,12 @@ impl InFlightMessages {
         if self.is_lost(key) || self.is_stuck(replica, to) {
             return None;
         }
-        self.lost.push(key.clone());
+        self.lost_replies.push(key.clone());
         Some(message.clone())
     }
 
     pub fn is_lost(&self, key: &CommandKey) -> bool {
-        self.lost.contains(key)
+        self.lost_replies.contains(key)
     }
 
     /// Whether the sender of a message still waits for its reply.
@@ -97,7 +97,7 @@ impl InFlightMessages {
         self.stuck.push(WireMessage { is_stuck: true, ..message });
     }
 
-    fn pass(&mut self, message: WireMessage, faults: &[Fault]) -> Option<WireMessage> {
+    fn pass_or_hold(&mut self, message: WireMessage, faults: &[Fault]) -> Option<WireMessage> {
         if !is_blocked(&message, faults) {
             return Some(message);
         }
@@ -124,16 +124,18 @@ pub fn link_of(fault: &Fault) -> Option<(&str, Endpoint)> {
     }
 }
 
-pub(crate) fn blocks(faults: &[Fault], replica: &str, to: Endpoint, way: Direction) -> bool {
+/// Whether one of the `faults` stops messages in this direction on the link between a replica and an endpoint.
+pub(crate) fn blocks(faults: &[Fault], replica: &str, to: Endpoint, travel_direction: Direction) -> bool {
     let mut on_link = faults.iter().filter(|fault| link_of(fault) == Some((replica, to)));
     on_link.any(|fault| {
-        matches!(fault, Fault::Cut { .. }) || matches!(fault, Fault::Hold { direction, .. } if *direction == way)
+        matches!(fault, Fault::Cut { .. })
+            || matches!(fault, Fault::Hold { direction, .. } if *direction == travel_direction)
     })
 }
 
 fn is_blocked(message: &WireMessage, faults: &[Fault]) -> bool {
-    let way = if message.reply.is_some() { Direction::Reply } else { Direction::Request };
-    blocks(faults, &message.replica, message.to, way)
+    let travel_direction = if message.reply.is_some() { Direction::Reply } else { Direction::Request };
+    blocks(faults, &message.replica, message.to, travel_direction)
 }
 
 fn is_same_link(one: &WireMessage, other: &WireMessage) -> bool {

@@ -12,15 +12,15 @@ use crate::focus::slot_of;
 /// Grows with its log, one event at a time.
 #[derive(Clone, Debug, Default)]
 pub struct LogIndex {
-    /// For each event that is a detail, the number of its attempt. Replicas count alike, so this may let a few events too
-    /// many through, which the film then drops.
-    attempts: Vec<Option<u32>>,
-    /// How many of the first events have been undone.
-    undone: usize,
+    /// One entry for each event: the number of its attempt if it is a detail, and `None` for a main event. Each replica
+    /// numbers its own attempts, so a number may select a few events too many, which the film then drops.
+    detail_attempt_numbers: Vec<Option<u32>>,
+    /// The number of events at the start of the log that have been undone.
+    undone_events: usize,
     /// The time that has been skipped since the last reset.
     skipped_ms: u64,
     /// The planned time of each tick that was fired by hand, with the time that had been skipped by then.
-    fired: Vec<(i64, u64)>,
+    manual_ticks: Vec<(i64, u64)>,
 }
 
 impl LogIndex {
@@ -32,20 +32,20 @@ impl LogIndex {
 
     pub fn push(&mut self, event: &Event) {
         if matches!(event.kind, Kind::Undone { .. }) {
-            self.undone = self.attempts.len();
+            self.undone_events = self.detail_attempt_numbers.len();
         }
-        self.attempts.push(detail_of(event));
+        self.detail_attempt_numbers.push(attempt_number_of_detail(event));
         match &event.kind {
             Kind::Undone { .. } | Kind::StepBegan { action: Action::Reset, .. } => self.skipped_ms = 0,
-            Kind::SlotFired { slot, .. } => self.fired.push((slot.fire_ms, self.skipped_ms)),
+            Kind::SlotFired { slot, .. } => self.manual_ticks.push((slot.fire_ms, self.skipped_ms)),
             _ => self.skipped_ms = self.skipped_ms.saturating_add(skip_ms(event)),
         }
     }
 
     /// What the stage's clock reads when this tick fires.
     pub fn time_of(&self, slot: &Slot) -> i64 {
-        let fired = self.fired.iter().find(|(fire_ms, _)| *fire_ms == slot.fire_ms);
-        slot.fire_ms.saturating_add_unsigned(fired.map_or(0, |(_, skipped_ms)| *skipped_ms))
+        let manual_tick = self.manual_ticks.iter().find(|(fire_ms, _)| *fire_ms == slot.fire_ms);
+        slot.fire_ms.saturating_add_unsigned(manual_tick.map_or(0, |(_, skipped_ms)| *skipped_ms))
     }
 
     pub(crate) fn without_details<'a>(&self, log: &'a [Event]) -> Vec<&'a Event> {
@@ -55,23 +55,24 @@ impl LogIndex {
     /// A part of the log that makes the same excerpt of these ticks as the whole.
     pub(crate) fn part_with<'a>(&self, log: &'a [Event], ticks: &[Slot]) -> Vec<&'a Event> {
         if ticks.is_empty() {
-            return log.iter().skip(self.undone).collect();
+            return log.iter().skip(self.undone_events).collect();
         }
-        let mut numbers: Vec<u32> = attempts_around(&self.without_details(log), ticks).iter().map(|id| id.n).collect();
-        numbers.sort_unstable();
-        numbers.dedup();
-        self.with_details(log, &numbers)
+        let mut attempt_numbers: Vec<u32> =
+            attempts_around(&self.without_details(log), ticks).iter().map(|id| id.n).collect();
+        attempt_numbers.sort_unstable();
+        attempt_numbers.dedup();
+        self.with_details(log, &attempt_numbers)
     }
 
-    fn with_details<'a>(&self, log: &'a [Event], numbers: &[u32]) -> Vec<&'a Event> {
-        let span = numbers.iter().min()..=numbers.iter().max();
-        let is_wanted = |number: u32| span.contains(&Some(&number)) && numbers.contains(&number);
-        let in_force = log.iter().zip(&self.attempts).skip(self.undone);
-        in_force.filter(|(_, of)| of.is_none_or(is_wanted)).map(|(event, _)| event).collect()
+    fn with_details<'a>(&self, log: &'a [Event], attempt_numbers: &[u32]) -> Vec<&'a Event> {
+        let number_range = attempt_numbers.iter().min()..=attempt_numbers.iter().max();
+        let is_wanted = |number: u32| number_range.contains(&Some(&number)) && attempt_numbers.contains(&number);
+        let in_force = log.iter().zip(&self.detail_attempt_numbers).skip(self.undone_events);
+        in_force.filter(|(_, detail_number)| detail_number.is_none_or(is_wanted)).map(|(event, _)| event).collect()
     }
 }
 
-fn detail_of(event: &Event) -> Option<u32> {
+fn attempt_number_of_detail(event: &Event) -> Option<u32> {
     let kind = &event.kind;
     let is_main_event = slot_of(kind).is_some() || matches!(kind, Kind::Application { .. });
     attempt_of(kind).filter(|_| !is_main_event).map(|id| id.n)

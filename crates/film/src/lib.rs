@@ -136,15 +136,15 @@ impl Film {
     pub fn frame_at(&self, log: &[Event], seq: u64) -> usize {
         let event = |seq: u64| log.binary_search_by_key(&seq, |event| event.seq).ok().map(|index| &log[index]);
         let time_us = |seq: u64| event(seq).map(|event| event.until_us.unwrap_or(event.at_us));
-        let own = match event(seq).map(|event| &event.kind) {
+        let own_frame = match event(seq).map(|event| &event.kind) {
             // Several faults can share a frame.
             Some(Kind::FaultBegan { what, .. }) => {
                 self.frames.iter().rposition(|frame| frame.seq <= seq && frame.changed_faults.contains(what))
             }
             _ => self.first(|frame| frame.seq == seq),
         };
-        let then_us = time_us(seq).unwrap_or(u64::MAX);
-        own.or_else(|| self.frames.iter().rposition(|frame| time_us(frame.seq) <= Some(then_us))).unwrap_or(0)
+        let event_us = time_us(seq).unwrap_or(u64::MAX);
+        own_frame.or_else(|| self.frames.iter().rposition(|frame| time_us(frame.seq) <= Some(event_us))).unwrap_or(0)
     }
 
     /// What the stage's clock reads at a time of the log.
@@ -152,21 +152,22 @@ impl Film {
         self.clock.ms(at_us)
     }
 
-    /// Returns the index of the first frame that satisfies the predicate `is`.
-    pub fn first(&self, is: impl Fn(&Frame) -> bool) -> Option<usize> {
-        self.frames.iter().position(is)
+    /// Returns the index of the first frame that satisfies the predicate.
+    pub fn first(&self, predicate: impl Fn(&Frame) -> bool) -> Option<usize> {
+        self.frames.iter().position(predicate)
     }
 
     /// Leaves out frames. The timeline shows their marks with the next frame that stays. The last one always does.
-    pub fn keep_frames(&mut self, stays: impl Fn(usize, &Frame) -> bool) {
+    pub fn keep_frames(&mut self, should_keep: impl Fn(usize, &Frame) -> bool) {
         let last = self.frames.len() - 1;
-        let kept: Vec<usize> =
-            (0..=last).filter(|index| *index == last || stays(*index, &self.frames[*index])).collect();
+        let kept_indices: Vec<usize> =
+            (0..=last).filter(|index| *index == last || should_keep(*index, &self.frames[*index])).collect();
         for mark in &mut self.timeline.marks {
-            mark.frame = kept.partition_point(|index| *index < mark.frame);
+            mark.frame = kept_indices.partition_point(|index| *index < mark.frame);
         }
         let frames = std::mem::take(&mut self.frames).into_iter().enumerate();
-        self.frames = frames.filter(|(index, _)| kept.binary_search(index).is_ok()).map(|(_, frame)| frame).collect();
+        self.frames =
+            frames.filter(|(index, _)| kept_indices.binary_search(index).is_ok()).map(|(_, frame)| frame).collect();
     }
 
     /// Whether two replicas were running the job at the same time.

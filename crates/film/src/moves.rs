@@ -11,20 +11,22 @@ use crate::timeline::{ItemEdge, Lane, Mark, MarkKind, Timeline};
 use crate::{Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, Track, endpoint_title, exact_span};
 
 impl Track {
-    /// The timeline with a mark for each move, which is given as its first event, its replica and its label. The mark
-    /// stands just before the first of those that the move has caused.
+    /// The timeline with one more mark for each move. A move is given as the `seq` of its first event, its replica and
+    /// its label. Its mark stands just before the first mark that the move has caused.
     pub fn timeline_with(&self, moves: impl Iterator<Item = (u64, Option<String>, String)>) -> Timeline {
         let mut timeline = self.timeline.clone();
         let marks = &mut timeline.marks;
         let first_item = marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0);
-        let mut earliest = 0;
-        for (number, (seq, holder, label)) in moves.enumerate() {
+        let mut min_index = 0;
+        for (number, (seq, replica, label)) in moves.enumerate() {
             let frame = self.frames.iter().position(|frame| frame.seq >= seq);
-            let index = (earliest..marks.len()).find(|index| marks[*index].seq >= seq).unwrap_or(marks.len());
+            let insert_index =
+                (min_index..marks.len()).find(|insert_index| marks[*insert_index].seq >= seq).unwrap_or(marks.len());
+            // The mark takes the time of its frame, but must stay between its two neighbours.
             let time_ms = frame.map_or(timeline.end_ms, |frame| self.frames[frame].time_ms);
-            let time_ms = time_ms.min(marks.get(index).map_or(i64::MAX, |next| next.time_ms));
-            let time_ms = time_ms.max(marks[..index].last().map_or(i64::MIN, |before| before.time_ms));
-            let who = holder.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
+            let time_ms = time_ms.min(marks.get(insert_index).map_or(i64::MAX, |next| next.time_ms));
+            let time_ms = time_ms.max(marks[..insert_index].last().map_or(i64::MIN, |before| before.time_ms));
+            let replica_prefix = replica.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
             let mark = Mark {
                 seq,
                 frame: frame.unwrap_or(self.frames.len().saturating_sub(1)),
@@ -33,13 +35,13 @@ impl Track {
                 edge: ItemEdge::Begins,
                 lane: Lane::Top,
                 kind: MarkKind::Move,
-                words: vec![format!("{}. {who}{label}", number + 1)],
+                words: vec![format!("{}. {replica_prefix}{label}", number + 1)],
                 until_ms: None,
-                holder,
+                holder: replica,
                 is_earlier: false,
             };
-            marks.insert(index, mark);
-            earliest = index + 1;
+            marks.insert(insert_index, mark);
+            min_index = insert_index + 1;
             timeline.end_ms = timeline.end_ms.max(time_ms);
         }
         timeline
@@ -51,27 +53,31 @@ impl Film {
     pub fn sentence_since(&self, seq: u64) -> String {
         let first = self.first(|frame| frame.seq >= seq).unwrap_or(self.frames.len());
         let frames = &self.frames[first..];
-        if let Some(sentence) = lost_message(frames) {
+        if let Some(sentence) = lost_message_sentence(frames) {
             return sentence;
         }
-        let Some((main, last)) = frames.iter().max_by_key(|frame| weight(frame.change)).zip(frames.last()) else {
+        let Some((main_frame, last_frame)) =
+            frames.iter().max_by_key(|frame| importance(frame.change)).zip(frames.last())
+        else {
             return "That move changes nothing on the stage.".to_owned();
         };
-        let name = main.who.first().map_or("", String::as_str);
-        let replica = last.replica(name).cloned().unwrap_or_default();
-        let clause = main.caption.trim_end_matches('.');
+        let name = main_frame.who.first().map_or("", String::as_str);
+        let replica = last_frame.replica(name).cloned().unwrap_or_default();
+        let clause = main_frame.caption.trim_end_matches('.');
         let has_dropped_retry = |other: &&ReplicaSnapshot| {
-            other.plans_retry && last.replica(&other.name).is_some_and(|now| !now.plans_retry)
+            other.plans_retry && last_frame.replica(&other.name).is_some_and(|now| !now.plans_retry)
         };
-        if let (FrameChange::Expired, Some(other)) = (main.change, frames[0].replicas.iter().find(has_dropped_retry)) {
+        if let (FrameChange::Expired, Some(other)) =
+            (main_frame.change, frames[0].replicas.iter().find(has_dropped_retry))
+        {
             return format!(
                 "{name}’s lease runs out, but {name} has paid and finishes the job, so {} drops its retry.",
                 other.name
             );
         }
-        match main.change {
+        match main_frame.change {
             FrameChange::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", exact_span(ms)),
-            FrameChange::Starts if last.running() > 1 => {
+            FrameChange::Starts if last_frame.running() > 1 => {
                 format!("{name} starts the job too, so now both are running it.")
             }
             FrameChange::Starts if replica.marker == Some(Anchor::Pay) => {
@@ -85,13 +91,13 @@ impl Film {
             {
                 format!("{clause}, and {name} skips the tick.")
             }
-            _ => main.caption.clone(),
+            _ => main_frame.caption.clone(),
         }
     }
 }
 
 /// How much a change says about the result of its move. Among equals, the later frame counts.
-fn weight(change: FrameChange) -> u8 {
+fn importance(change: FrameChange) -> u8 {
     match change {
         FrameChange::Replied(MessageVerb::Pay, _) => 6,
         FrameChange::Expired | FrameChange::GivesUp | FrameChange::StoreBack(_) => 5,
@@ -104,12 +110,12 @@ fn weight(change: FrameChange) -> u8 {
 }
 
 /// The sentence of a move that sends a message and loses it, or its reply.
-fn lost_message(frames: &[Frame]) -> Option<String> {
+fn lost_message_sentence(frames: &[Frame]) -> Option<String> {
     let verb = frames.iter().find_map(|frame| match frame.change {
         FrameChange::Sent(verb) => Some(verb),
         _ => None,
     })?;
-    let last = frames.last()?;
+    let last_frame = frames.last()?;
     let is_repeated = frames.iter().any(|frame| matches!(frame.change, FrameChange::Replied(MessageVerb::Release, _)));
     match frames.first()?.changed_faults.first()? {
         Fault::Cut { replica, .. } | Fault::LoseReply { replica, .. } if is_repeated => {
@@ -120,14 +126,14 @@ fn lost_message(frames: &[Frame]) -> Option<String> {
             Some(format!("{replica}’s request never reaches {to}, and all that {replica} sees is a timeout."))
         }
         Fault::LoseReply { replica, endpoint } => {
-            let done = match verb {
-                MessageVerb::Acquire if last.store.is_held_by(replica) => format!("gives {replica} the lock"),
+            let effect = match verb {
+                MessageVerb::Acquire if last_frame.store.is_held_by(replica) => format!("gives {replica} the lock"),
                 MessageVerb::Acquire => "says no".to_owned(),
                 _ if *endpoint == Endpoint::Bank => "gets the payment".to_owned(),
                 _ => "runs the command".to_owned(),
             };
             let from = capitalized(endpoint_title(*endpoint));
-            Some(format!("{from} {done}, but the reply is lost, so {replica} can’t tell."))
+            Some(format!("{from} {effect}, but the reply is lost, so {replica} can’t tell."))
         }
         _ => None,
     }

@@ -22,17 +22,25 @@ const TIMER_SPREAD_US: u64 = 100_000;
 /// Pairs each event with its display time, and sorts the events by that time.
 pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(u64, &'a Event)> {
     let is_exit = |event: &Event| matches!(event.kind, Kind::Process { state: ProcessState::Gone, .. });
-    let time = |event: &Event| event.until_us.filter(|_| is_reading(event) || is_exit(event)).unwrap_or(event.at_us);
-    let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (time(event), event)).collect();
+    let log_time_us =
+        |event: &Event| event.until_us.filter(|_| is_store_reading(event) || is_exit(event)).unwrap_or(event.at_us);
+    let mut timed: Vec<(u64, &Event)> = events.into_iter().map(|event| (log_time_us(event), event)).collect();
     timed.sort_by_key(|(at_us, event)| (*at_us, event.seq));
-    fire_together(&mut timed);
-    let confirmed_grants = confirmed_grants(&timed);
+    align_simultaneous_ticks(&mut timed);
+    move_readings_before_replies(&mut timed);
+    move_results_behind_causes(&mut timed);
+    timed
+}
+
+/// Moves each reading of a store in front of the reply that told a replica about the same change.
+fn move_readings_before_replies(timed: &mut [(u64, &Event)]) {
+    let confirmed_grants = confirmed_grants(timed);
     // Iterate backwards, so that no observation is displayed later than the next one of the same store and event kind.
     // The map holds the display time of that next observation.
     let mut next_reading_us = HashMap::new();
     for index in (0..timed.len()).rev() {
         let (at_us, event) = timed[index];
-        if let (true, Source::Store(store)) = (is_reading(event), &event.source) {
+        if let (true, Source::Store(store)) = (is_store_reading(event), &event.source) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
             // What the store says after a skip of time was not true before it.
             let recent = recent.take_while(|(_, event)| {
@@ -46,21 +54,24 @@ pub(super) fn in_order<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<(
         }
     }
     timed.sort_by_key(|(at_us, _)| *at_us);
+}
+
+/// Moves each decision of the bank right behind its payment, and each audit row right behind the end of its attempt.
+fn move_results_behind_causes(timed: &mut [(u64, &Event)]) {
     for index in 0..timed.len() {
-        if let Some(sent) = undisturbed_send(&timed[..=index]) {
-            timed[index].0 = timed[sent].0;
-            timed[sent + 1..=index].rotate_right(1);
-        } else if let Some(end) = end_of_audited(&timed[..=index]) {
-            timed[index].0 = timed[end].0;
-            timed[end + 1..=index].rotate_right(1);
+        if let Some(sent_index) = undisturbed_payment_index(&timed[..=index]) {
+            timed[index].0 = timed[sent_index].0;
+            timed[sent_index + 1..=index].rotate_right(1);
+        } else if let Some(end_index) = audited_attempt_end_index(&timed[..=index]) {
+            timed[index].0 = timed[end_index].0;
+            timed[end_index + 1..=index].rotate_right(1);
         }
     }
-    timed
 }
 
 /// Shows the replicas that get a tick together at one time, although one may act before the other has logged the tick.
 /// Nothing moves in front of an earlier event of its own replica.
-fn fire_together(timed: &mut [(u64, &Event)]) {
+fn align_simultaneous_ticks(timed: &mut [(u64, &Event)]) {
     let mut fired_us = HashMap::new();
     let mut first_timer_us = HashMap::new();
     let mut due_us = HashMap::new();
@@ -116,24 +127,24 @@ fn confirmed_grants<'a>(timed: &[(u64, &'a Event)]) -> HashMap<u64, &'a Event> {
 ///
 /// Returns `None` if the order matters: the payment was delayed, or the state of another replica, the lock or a fault
 /// changed between the two events.
-fn undisturbed_send(timed: &[(u64, &Event)]) -> Option<usize> {
+fn undisturbed_payment_index(timed: &[(u64, &Event)]) -> Option<usize> {
     let ((settled_us, settled), before) = timed.split_last()?;
     let Kind::EffectSettled { attempt, .. } = &settled.kind else { return None };
-    let matters = |event: &Event| match &event.source {
+    let must_keep_order = |event: &Event| match &event.source {
         Source::Replica { name, .. } => *name != attempt.replica || matches!(event.kind, Kind::EffectSent { .. }),
         _ => {
-            is_reading(event)
+            is_store_reading(event)
                 || matches!(event.kind, Kind::EffectSettled { .. } | Kind::FaultBegan { .. } | Kind::FaultEnded { .. })
         }
     };
-    let index = before.iter().rposition(|(_, event)| matters(event))?;
+    let index = before.iter().rposition(|(_, event)| must_keep_order(event))?;
     let (sent_us, event) = before[index];
     let is_send = matches!(&event.kind, Kind::EffectSent { attempt: sender, within: None, .. } if sender == attempt);
     (is_send && settled_us - sent_us <= MAX_LAG_US).then_some(index)
 }
 
 /// If the last event reports a row of the audit table, returns the index of the event that ended that row's attempt.
-fn end_of_audited(timed: &[(u64, &Event)]) -> Option<usize> {
+fn audited_attempt_end_index(timed: &[(u64, &Event)]) -> Option<usize> {
     let ((audited_us, audited), before) = timed.split_last()?;
     let Kind::Audited { attempt: audited, .. } = &audited.kind else { return None };
     let mut recent = before.iter().enumerate().rev().take_while(|(_, (at_us, _))| audited_us - at_us <= MAX_LAG_US);
@@ -142,7 +153,7 @@ fn end_of_audited(timed: &[(u64, &Event)]) -> Option<usize> {
     end.map(|(index, _)| index)
 }
 
-fn is_reading(event: &Event) -> bool {
+fn is_store_reading(event: &Event) -> bool {
     matches!(event.kind, Kind::StoreSays { .. } | Kind::Key { .. }) || claim_state(&event.kind).is_some()
 }
 
@@ -152,11 +163,12 @@ fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a E
     match (&reading.kind, &reading.source) {
         // The log has no grant if the reply was lost, or if a script's call took the lock.
         (Kind::StoreSays { state: LockState::Held, owner: Some(owner), .. }, _) => {
-            let own: Vec<&Event> = recent.filter(|event| event.replica() == Some(&owner.replica)).collect();
-            let grant =
-                own.iter().find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner));
-            let renewal = latest_reply(own.iter().copied(), &[CommandName::Renew]);
-            renewal.or(grant.copied()).or_else(|| latest_reply(own.into_iter(), &[CommandName::Acquire]))
+            let owner_events: Vec<&Event> = recent.filter(|event| event.replica() == Some(&owner.replica)).collect();
+            let grant = owner_events
+                .iter()
+                .find(|event| matches!(&event.kind, Kind::Granted { attempt, .. } if attempt == owner));
+            let renewal = latest_reply(owner_events.iter().copied(), &[CommandName::Renew]);
+            renewal.or(grant.copied()).or_else(|| latest_reply(owner_events.into_iter(), &[CommandName::Acquire]))
         }
         (Kind::Key { value: Some(value), .. }, Source::Store(node)) => recent.find(|event| match &event.kind {
             Kind::Granted { token, nodes, .. } => token.0 == *value && nodes.contains(node),
@@ -180,8 +192,8 @@ fn reply_for_reading<'a>(reading: &Event, mut recent: impl Iterator<Item = &'a E
 /// Finds the reply to the latest command with one of these names. `None` if that command is still unanswered.
 fn latest_reply<'a>(mut recent: impl Iterator<Item = &'a Event>, names: &[CommandName]) -> Option<&'a Event> {
     let latest = recent.find(|event| match &event.kind {
-        Kind::Sent { command, .. } => names.iter().any(|one| command.name == *one),
-        Kind::Answered { name, .. } => names.iter().any(|one| name == one),
+        Kind::Sent { command, .. } => names.iter().any(|wanted_name| command.name == *wanted_name),
+        Kind::Answered { name, .. } => names.iter().any(|wanted_name| name == wanted_name),
         _ => false,
     });
     latest.filter(|event| matches!(event.kind, Kind::Answered { .. }))

@@ -9,7 +9,7 @@ use crate::{AppFault, BankRefusal, ClaimState, Film, Frame, FrameChange, Message
 
 struct OutcomeExplainer<'a> {
     film: &'a Film,
-    last: &'a Frame,
+    last_frame: &'a Frame,
     /// `None` if the film does not show the tick.
     tick: Option<usize>,
 }
@@ -17,10 +17,13 @@ struct OutcomeExplainer<'a> {
 impl Film {
     /// The text of the outcome line.
     pub fn outcome_sentence(&self, result: &TickResult) -> String {
-        let Some(last) = self.frames.last() else { return String::new() };
-        let tick = last.ticks.iter().position(|ms| *ms == result.slot.fire_ms);
-        let explainer =
-            OutcomeExplainer { film: self, last, tick: tick.filter(|_| result.slot.schedule == self.config.schedule) };
+        let Some(last_frame) = self.frames.last() else { return String::new() };
+        let tick = last_frame.ticks.iter().position(|ms| *ms == result.slot.fire_ms);
+        let explainer = OutcomeExplainer {
+            film: self,
+            last_frame,
+            tick: tick.filter(|_| result.slot.schedule == self.config.schedule),
+        };
         let sentence = match (result.payments.as_slice(), result.outcome) {
             ([], None) if result.is_over => "The run ended before this tick was decided.".into(),
             ([], None) => "Nobody has paid this tick yet.".into(),
@@ -29,12 +32,14 @@ impl Film {
             ([only], _) => explainer.paid_once(only),
             ([first, second], _) => explainer.paid_twice(first, second),
             (all, _) => {
-                let payers = distinct(all.iter().map(|payment| &payment.attempt.replica));
+                let payers = sorted_unique(all.iter().map(|payment| &payment.attempt.replica));
                 format!("The bank accepted {} payments for this tick, from {}.", all.len(), join_names(&payers))
             }
         };
-        let mut own = last.replicas.iter().filter(|replica| explainer.is_of_tick(replica));
-        match own.find_map(|replica| lock_left_behind(self.config.of_replica(&replica.name), last, replica)) {
+        let mut tick_replicas = last_frame.replicas.iter().filter(|replica| explainer.is_on_this_tick(replica));
+        match tick_replicas
+            .find_map(|replica| lock_left_behind(self.config.of_replica(&replica.name), last_frame, replica))
+        {
             Some(remark) => format!("{sentence} {remark}"),
             None => sentence,
         }
@@ -47,7 +52,7 @@ impl OutcomeExplainer<'_> {
         self.film.first(|frame| frame.bank.payments.iter().any(|shown| shown.seq == payment.event))
     }
 
-    fn paid(&self, payment: &Payment) -> String {
+    fn payment_clause(&self, payment: &Payment) -> String {
         let name = &payment.attempt.replica;
         match self.frame_of(payment).and_then(|index| self.film.frames[index].replica(name)) {
             Some(payer) if payer.is_retry => format!("{name} retried the tick and paid"),
@@ -58,12 +63,12 @@ impl OutcomeExplainer<'_> {
     /// Whether the payer crashed before it could finish its attempt.
     fn has_crashed_after(&self, payment: &Payment) -> bool {
         let name = &payment.attempt.replica;
-        let is_unfinished = |payer: &ReplicaSnapshot| self.is_of_tick(payer) && !payer.state().is_final();
+        let is_unfinished = |payer: &ReplicaSnapshot| self.is_on_this_tick(payer) && !payer.state().is_final();
         let mut later = self.film.frames.iter().skip(self.frame_of(payment).unwrap_or(usize::MAX));
         later.any(|frame| frame.shows(FrameChange::Crashed, name) && frame.replica(name).is_some_and(is_unfinished))
     }
 
-    fn is_of_tick(&self, replica: &ReplicaSnapshot) -> bool {
+    fn is_on_this_tick(&self, replica: &ReplicaSnapshot) -> bool {
         self.tick.is_some() && replica.tick == self.tick
     }
 
@@ -72,14 +77,15 @@ impl OutcomeExplainer<'_> {
     fn failure_cause(&self, frames: &[Frame]) -> Option<String> {
         let causes = frames.iter().enumerate().filter_map(|(index, frame)| {
             let has_given_up = |name: &&String| {
-                frame.change == FrameChange::FleetMove && frame.replica(name).is_some_and(|one| one.has_lost_lock)
+                frame.change == FrameChange::FleetMove
+                    && frame.replica(name).is_some_and(|replica| replica.has_lost_lock)
             };
             let replica = frame
                 .replica(frame.who.iter().find(has_given_up).or(frame.who.first())?)
-                .filter(|replica| self.is_of_tick(replica))?;
+                .filter(|replica| self.is_on_this_tick(replica))?;
             let was_in_job =
                 !replica.state().is_final() && (replica.has_grant || replica.path.contains(&TaskState::Running));
-            let what = match frame.change {
+            let cause = match frame.change {
                 FrameChange::Crashed if was_in_job => "crashed",
                 FrameChange::Paused if was_in_job => "was paused",
                 FrameChange::Exited if was_in_job && self.film.config.workload == WorkloadKind::Application => {
@@ -94,13 +100,14 @@ impl OutcomeExplainer<'_> {
                 }
                 _ => return None,
             };
-            let has_recovered = frame.change == FrameChange::Paused && self.recovers(&replica.name, &frames[index..]);
-            Some((has_recovered, format!("{} {what}", replica.name)))
+            let has_recovered =
+                frame.change == FrameChange::Paused && self.keeps_lock_through_pause(&replica.name, &frames[index..]);
+            Some((has_recovered, format!("{} {cause}", replica.name)))
         });
         causes.min_by_key(|(has_recovered, _)| *has_recovered).map(|(_, text)| text)
     }
 
-    fn recovers(&self, name: &str, frames: &[Frame]) -> bool {
+    fn keeps_lock_through_pause(&self, name: &str, frames: &[Frame]) -> bool {
         let resumed = frames.iter().find(|frame| frame.shows(FrameChange::Resumed, name));
         match resumed {
             Some(frame) => frame.store.is_held_by(name) || !self.film.config.has_lock(),
@@ -111,9 +118,10 @@ impl OutcomeExplainer<'_> {
 
     /// What the bank did with the last payment that it did not accept.
     fn refusal_sentence(&self) -> Option<String> {
-        let mut own = self.last.bank.payments.iter().rev().filter(|payment| Some(payment.tick) == self.tick);
-        let (name, refusal) = own.find_map(|payment| Some((&payment.replica, payment.nth.err()?)))?;
-        let repeats = 1 + own.filter(|payment| payment.nth == Err(BankRefusal::Repeat)).count();
+        let mut tick_payments =
+            self.last_frame.bank.payments.iter().rev().filter(|payment| Some(payment.tick) == self.tick);
+        let (name, refusal) = tick_payments.find_map(|payment| Some((&payment.replica, payment.nth.err()?)))?;
+        let repeats = 1 + tick_payments.filter(|payment| payment.nth == Err(BankRefusal::Repeat)).count();
         Some(match refusal {
             BankRefusal::Repeat if repeats > 1 => {
                 format!("The bank knew the idempotency key, and ignored {repeats} repeats.")
@@ -126,12 +134,16 @@ impl OutcomeExplainer<'_> {
 
     fn skipping_replicas(&self) -> Vec<String> {
         let has_skipped = |replica: &&ReplicaSnapshot| {
-            let row = self.last.audit.iter().rfind(|row| row.replica == replica.name && Some(row.tick) == self.tick);
-            let state =
-                if self.is_of_tick(replica) { Some(replica.state()) } else { row.and_then(|row| row.outcome.state()) };
+            let row =
+                self.last_frame.audit.iter().rfind(|row| row.replica == replica.name && Some(row.tick) == self.tick);
+            let state = if self.is_on_this_tick(replica) {
+                Some(replica.state())
+            } else {
+                row.and_then(|row| row.outcome.state())
+            };
             state == Some(TaskState::Skipped)
         };
-        distinct(self.last.replicas.iter().filter(has_skipped).map(|replica| &replica.name))
+        sorted_unique(self.last_frame.replicas.iter().filter(has_skipped).map(|replica| &replica.name))
     }
 
     fn paid_once(&self, payment: &Payment) -> String {
@@ -157,17 +169,19 @@ impl OutcomeExplainer<'_> {
         let cause =
             self.failure_cause(&self.film.frames[..self.frame_of(payment).unwrap_or(0)]).map(|cause| cause + ".");
         let paid = match payment.delay_ms {
-            ..1000 => format!("{}.", self.paid(payment)),
-            ms => format!("{}, {} late.", self.paid(payment), span(ms)),
+            ..1000 => format!("{}.", self.payment_clause(payment)),
+            ms => format!("{}, {} late.", self.payment_clause(payment), span(ms)),
         };
         let crash = self.has_crashed_after(payment).then(|| format!("Then {} crashed.", payment.attempt.replica));
         [cause, Some(paid), crash, self.refusal_sentence()].into_iter().flatten().collect::<Vec<_>>().join(" ")
     }
 
     fn paid_twice(&self, first: &Payment, second: &Payment) -> String {
-        let span = self.frame_of(first).zip(self.frame_of(second));
-        let between = span.and_then(|(from, to)| self.film.frames.get(from..to)).unwrap_or_default();
-        let shows = |change, of: &Payment| between.iter().any(|frame| frame.shows(change, &of.attempt.replica));
+        let payment_frames = self.frame_of(first).zip(self.frame_of(second));
+        let frames_between = payment_frames.and_then(|(from, to)| self.film.frames.get(from..to)).unwrap_or_default();
+        let shows = |change, payment: &Payment| {
+            frames_between.iter().any(|frame| frame.shows(change, &payment.attempt.replica))
+        };
         let causes = [
             (FrameChange::Crashed, ", and crashed"),
             (FrameChange::AppFault(AppFault::BankPaysAndFails), ", but got an error back"),
@@ -175,14 +189,15 @@ impl OutcomeExplainer<'_> {
         let cause = causes.into_iter().find(|(change, _)| shows(*change, first)).map_or("", |(_, text)| text);
         let repeat = match shows(FrameChange::Resumed, second) {
             true => format!("{} woke up and paid, too", second.attempt.replica),
-            false => format!("{} again", self.paid(second)),
+            false => format!("{} again", self.payment_clause(second)),
         };
-        format!("{}{cause}. Then {repeat}.", self.paid(first))
+        format!("{}{cause}. Then {repeat}.", self.payment_clause(first))
     }
 
     fn never_paid(&self) -> String {
-        let claim = self.last.store.claims.iter().find(|claim| Some(claim.tick) == self.tick);
-        let has_run = |frame: &Frame| frame.replicas.iter().any(|one| self.is_of_tick(one) && one.is_running);
+        let claim = self.last_frame.store.claims.iter().find(|claim| Some(claim.tick) == self.tick);
+        let has_run =
+            |frame: &Frame| frame.replicas.iter().any(|replica| self.is_on_this_tick(replica) && replica.is_running);
         let skipping_replicas = self.skipping_replicas();
         match (self.refusal_sentence(), self.failure_cause(&self.film.frames)) {
             _ if claim.is_some_and(|claim| claim.state() == ClaimState::Doubtful) => {
@@ -191,7 +206,7 @@ impl OutcomeExplainer<'_> {
             (Some(refusal), _) => format!("{refusal} Nobody else paid."),
             (_, Some(cause)) => format!("{cause}, and nobody paid the tick afterwards."),
             _ if self.tick.is_none() => "No payment for this tick reached the bank.".into(),
-            _ if has_run(self.last) => "The run ended in the middle of the job, before anybody had paid.".into(),
+            _ if has_run(self.last_frame) => "The run ended in the middle of the job, before anybody had paid.".into(),
             _ if self.film.first(has_run).is_some() => "The job ran, but the bank has no payment from it.".into(),
             _ if skipping_replicas.is_empty() || self.film.config.workload != WorkloadKind::Jobs => "No replica ran this tick.".into(),
             _ => format!("{} skipped the tick, and nobody ran it.", join_names(&skipping_replicas)),
@@ -199,6 +214,6 @@ impl OutcomeExplainer<'_> {
     }
 }
 
-fn distinct<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
+fn sorted_unique<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
     names.cloned().collect::<std::collections::BTreeSet<_>>().into_iter().collect()
 }

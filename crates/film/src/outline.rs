@@ -6,6 +6,7 @@
 
 use crate::{ReplicaSnapshot, StageConfig, StoreKind};
 
+/// The simplified state machine of one lock, as the stage draws it.
 pub struct MachineOutline {
     strategy: &'static str,
     pub note: &'static str,
@@ -31,12 +32,13 @@ const DONE: &str = "Done";
 const SKIPPED: &str = "Skipped";
 pub(crate) const GAVE_UP: &str = "Gave up";
 
+/// The real states of an attempt that did not get the lock. The next three constants group real states likewise.
 const WITHOUT_LOCK: &[&str] = &["waiting", "rolling back", "releasing", "settling", "idle"];
 const WITH_LOCK: &[&str] = &["entering", "working", "effecting"];
 const WITHOUT_PAYMENT: &[&str] = &["stopping", "leaving", "releasing", "settling", "completing", "idle"];
 const AFTER_PAYMENT: &[&str] = &["effect sent", "leaving", "releasing", "settling"];
 
-const LEASE: &[OutlineState] = &[
+const LEASE_STATES: &[OutlineState] = &[
     (ACQUIRING, &["minting", "acquiring", "publishing"]),
     (SKIPPED, WITHOUT_LOCK),
     (RUNNING, WITH_LOCK),
@@ -44,46 +46,46 @@ const LEASE: &[OutlineState] = &[
     (SENT, AFTER_PAYMENT),
     (DONE, &["idle"]),
 ];
-const ASKS_AGAIN: OutlineArrow = (SKIPPED, "may ask again", ACQUIRING);
-const STOPS: OutlineArrow = (RUNNING, "sees its lease is over, or the job fails", GAVE_UP);
-const PAYS: OutlineArrow = (RUNNING, "pays, without asking the store", SENT);
+const ASK_AGAIN_ARROW: OutlineArrow = (SKIPPED, "may ask again", ACQUIRING);
+const GIVE_UP_ARROW: OutlineArrow = (RUNNING, "sees its lease is over, or the job fails", GAVE_UP);
+const PAY_ARROW: OutlineArrow = (RUNNING, "pays, without asking the store", SENT);
 
-const ALL: [MachineOutline; 5] = [
+const OUTLINES: [MachineOutline; 5] = [
     MachineOutline {
         strategy: "pg-lease",
         note: "The row outlasts its lease, so the next replica’s statement has to notice the expiry.",
-        states: LEASE,
+        states: LEASE_STATES,
         arrows: &[
             (ACQUIRING, "1 row: it was free, or had expired", RUNNING),
             (ACQUIRING, "0 rows: it’s still held, or no answer in time", SKIPPED),
-            ASKS_AGAIN,
-            STOPS,
-            PAYS,
+            ASK_AGAIN_ARROW,
+            GIVE_UP_ARROW,
+            PAY_ARROW,
             (SENT, "clears the row, if it still has its owner token", DONE),
         ],
     },
     MachineOutline {
         strategy: "redis-set-nx",
         note: "Redis deletes an expired key by itself, and tells nobody.",
-        states: LEASE,
+        states: LEASE_STATES,
         arrows: &[
             (ACQUIRING, "OK: there was no key", RUNNING),
             (ACQUIRING, "nil: the key exists, or no answer in time", SKIPPED),
-            ASKS_AGAIN,
-            STOPS,
-            PAYS,
+            ASK_AGAIN_ARROW,
+            GIVE_UP_ARROW,
+            PAY_ARROW,
             (SENT, "deletes the key, if it still has its owner token", DONE),
         ],
     },
     MachineOutline {
         strategy: "redlock",
         note: "No node knows who holds the lock. Each replica counts its own votes.",
-        states: LEASE,
+        states: LEASE_STATES,
         arrows: &[
             (ACQUIRING, "3 of 5 said yes, in time", RUNNING),
             (ACQUIRING, "fewer than 3 said yes, or too late", SKIPPED),
-            ASKS_AGAIN,
-            STOPS,
+            ASK_AGAIN_ARROW,
+            GIVE_UP_ARROW,
             (RUNNING, "pays, without counting again", SENT),
             (SENT, "deletes its keys, and at least 3 nodes answer", DONE),
         ],
@@ -138,7 +140,7 @@ const ALL: [MachineOutline; 5] = [
 
 impl MachineOutline {
     pub fn of(strategy: &str) -> Option<&'static MachineOutline> {
-        ALL.iter().find(|outline| outline.strategy == strategy)
+        OUTLINES.iter().find(|outline| outline.strategy == strategy)
     }
 
     /// The states that a replica has gone through since it last began to ask.
@@ -146,10 +148,16 @@ impl MachineOutline {
         replica.route.iter().filter_map(|index| Some(self.states.get(*index)?.0)).collect()
     }
 
-    /// Moves a replica whose real machine has entered the state `real`. Returns its new state, unless it stays put.
-    pub(crate) fn follow(&self, replica: &mut ReplicaSnapshot, real: &str, store: StoreKind) -> Option<&'static str> {
+    /// Moves a replica whose real machine has entered `machine_state`. Returns the replica's new state in the outline,
+    /// or `None` if it stays put.
+    pub(crate) fn follow(
+        &self,
+        replica: &mut ReplicaSnapshot,
+        machine_state: &str,
+        store: StoreKind,
+    ) -> Option<&'static str> {
         let (state, ..) = *self.states.get(*replica.route.last()?)?;
-        let next = self.next(state, real).filter(|next| *next != state)?;
+        let next = self.next_state(state, machine_state).filter(|next| *next != state)?;
         if next == DONE && !replica.is_release_confirmed(store) {
             return None;
         }
@@ -170,10 +178,12 @@ impl MachineOutline {
         self.states[0].0
     }
 
-    fn next(&self, state: &'static str, real: &str) -> Option<&'static str> {
+    fn next_state(&self, state: &'static str, machine_state: &str) -> Option<&'static str> {
         let targets = self.arrows.iter().filter(|(from, ..)| *from == state).map(|(.., to)| *to);
-        let stands_for_it = |state: &&str| self.states.iter().any(|(name, all)| name == state && all.contains(&real));
-        [state].into_iter().chain(targets).find(stands_for_it)
+        let covers_machine_state = |state: &&str| {
+            self.states.iter().any(|(name, machine_states)| name == state && machine_states.contains(&machine_state))
+        };
+        [state].into_iter().chain(targets).find(covers_machine_state)
     }
 }
 
@@ -203,14 +213,15 @@ mod tests {
             let mut unused: BTreeSet<_> = outline.arrows.iter().map(|&(from, _, to)| (from, to)).collect();
             let mut seen = BTreeSet::new();
             let mut open = vec![("idle", outline.first())];
-            while let Some((real, state)) = open.pop() {
-                for transition @ (.., to) in transitions.iter().filter(|(from, ..)| *from == real) {
+            while let Some((machine_state, state)) = open.pop() {
+                for transition @ (.., to) in transitions.iter().filter(|(from, ..)| *from == machine_state) {
                     // Only an attempt that has not got the lock waits for another try, which the table cannot say.
                     if *to == "waiting" && [SENT, GAVE_UP].contains(&state) {
                         continue;
                     }
-                    let next =
-                        outline.next(state, to).unwrap_or_else(|| panic!("{strategy}: {transition:?} in {state}"));
+                    let next = outline
+                        .next_state(state, to)
+                        .unwrap_or_else(|| panic!("{strategy}: {transition:?} in {state}"));
                     unmapped.remove(transition);
                     unused.remove(&(state, next));
                     if *to != "idle" && seen.insert((to, next)) {
@@ -224,10 +235,15 @@ mod tests {
 
     #[test]
     fn a_replica_that_leaves_its_job_early_has_given_up() {
-        for outline in &ALL {
+        for outline in &OUTLINES {
             let working = if outline.strategy == "pg-claim" { CLAIMED } else { RUNNING };
-            for real in ["stopping", "leaving", "releasing"] {
-                assert_eq!(outline.next(working, real), Some(GAVE_UP), "{}: {real}", outline.strategy);
+            for machine_state in ["stopping", "leaving", "releasing"] {
+                assert_eq!(
+                    outline.next_state(working, machine_state),
+                    Some(GAVE_UP),
+                    "{}: {machine_state}",
+                    outline.strategy
+                );
             }
         }
     }

@@ -1,4 +1,7 @@
 //! Updates a replica's card from what the replica reports: its task state, the marker and the notes beside the lines.
+//!
+//! The card shows the job's code. An `Anchor` names one of its lines, the marker points at the line that runs next, and
+//! a note is the result that stands beside a line.
 
 use std::collections::BTreeMap;
 
@@ -83,29 +86,30 @@ impl ReplicaSnapshot {
                 self.marker = match to {
                     TaskState::Skipped if is_too_late => Some(Anchor::Release),
                     TaskState::Skipped => Some(Anchor::Skip),
-                    TaskState::Releasing if config.has_lock() => self.line_of(MessageVerb::Release),
+                    TaskState::Releasing if config.has_lock() => self.sending_line_of(MessageVerb::Release),
                     TaskState::Releasing => Some(Anchor::Audit),
                     _ => self.marker,
                 };
             }
             Kind::GateReached { gate, text, params, .. } => match gate {
                 Gate::Send(Some(name)) => {
-                    if let Some(anchor) = MessageVerb::of(*name).and_then(|verb| self.line_of(verb)) {
+                    if let Some(anchor) = MessageVerb::of(*name).and_then(|verb| self.sending_line_of(verb)) {
                         self.marker = Some(anchor);
                         self.next = Some(short_text::command(Some(*name), text, params, short_commands));
                     }
                 }
-                Gate::Enter => self.reach_work(config),
+                Gate::Enter => self.move_to_work_line(config),
                 Gate::Check => self.marker = Some(Anchor::Check),
                 Gate::Effect => {
-                    self.reach_payment(config);
+                    self.move_to_payment_line(config);
                     self.next = Some(format!("pay {}", euros(AMOUNT)));
                 }
                 Gate::Send(None) | Gate::Leave | Gate::Done => {}
             },
             Kind::GatePassed { .. } => self.next = None,
             Kind::Sent { command, .. } => {
-                if let Some(anchor) = command.name.known().and_then(MessageVerb::of).and_then(|verb| self.line_of(verb))
+                if let Some(anchor) =
+                    command.name.known().and_then(MessageVerb::of).and_then(|verb| self.sending_line_of(verb))
                 {
                     self.marker = Some(anchor);
                     self.sending_line = self.marker;
@@ -121,7 +125,7 @@ impl ReplicaSnapshot {
             Kind::Granted { epoch, nodes, .. } => {
                 let note = match (config.store, epoch) {
                     (_, Some(token)) if config.is_fenced() => format!("fencing token {token}"),
-                    (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
+                    (StoreKind::Nodes(node_count), _) => format!("{} of {node_count}", nodes.len()),
                     _ if self.wait != LockWait::None => "waited".to_owned(),
                     _ => "got it".to_owned(),
                 };
@@ -130,12 +134,12 @@ impl ReplicaSnapshot {
                     self.marker = Some(if config.has_line(Anchor::ReadMark) { Anchor::ReadMark } else { Anchor::Work });
                 }
             }
-            Kind::Entered { .. } => self.reach_work(config),
+            Kind::Entered { .. } => self.move_to_work_line(config),
             Kind::WorkEnded { how: WorkEnd::Done, .. } => {
                 self.marker = Some(Anchor::Check);
                 self.set_note(Anchor::Work, euros(AMOUNT));
             }
-            Kind::EffectSent { .. } => self.reach_payment(config),
+            Kind::EffectSent { .. } => self.move_to_payment_line(config),
             Kind::EffectAnswered { answer, .. } => {
                 self.set_note(Anchor::Pay, bank_reply(answer).to_owned());
                 self.marker = Some(if config.has_lock() { Anchor::Release } else { Anchor::Audit });
@@ -160,19 +164,19 @@ impl ReplicaSnapshot {
     }
 
     /// The line that sends a command. A replica that never got the lock releases just in case, within the call that asked.
-    fn line_of(&self, verb: MessageVerb) -> Option<Anchor> {
+    fn sending_line_of(&self, verb: MessageVerb) -> Option<Anchor> {
         if verb == MessageVerb::Release && !self.has_grant { Some(Anchor::Acquire) } else { verb.anchor() }
     }
 
-    fn reach_work(&mut self, config: &StageConfig) {
+    fn move_to_work_line(&mut self, config: &StageConfig) {
         self.marker = Some(Anchor::Work);
         if config.has_line(Anchor::ReadMark) {
             self.set_note(Anchor::ReadMark, "no mark".to_owned());
         }
     }
 
-    /// The payment lies behind the last check, so that check has passed.
-    fn reach_payment(&mut self, config: &StageConfig) {
+    /// Moves the marker to the payment. That line comes after the last check, so the check is noted as passed.
+    fn move_to_payment_line(&mut self, config: &StageConfig) {
         self.marker = Some(Anchor::Pay);
         if config.has_line(Anchor::Check) {
             self.set_note(Anchor::Check, true.to_string());

@@ -11,13 +11,13 @@ use crate::{MessageAnswer, MessageVerb};
 pub const AMOUNT: u64 = 48_200;
 /// Stands for the reply of a store that was down.
 pub(crate) const NOT_SENT: &str = "not sent";
-/// The most characters in one line of a pill.
-const LINE_CHARS: usize = 18;
+/// The most characters in one line of a message on a wire.
+const MAX_LINE_CHARS: usize = 18;
 /// The most characters of a command on the store's card.
-const COMMAND_CHARS: usize = 135;
+const MAX_COMMAND_CHARS: usize = 135;
 /// The most characters in an entry of a journal, and in its result.
 pub(crate) const ENTRY_CHARS: usize = 120;
-const RESULT_CHARS: usize = 12;
+const MAX_RESULT_CHARS: usize = 12;
 
 pub fn euros(amount: u64) -> String {
     match amount {
@@ -57,8 +57,8 @@ pub fn pause_span(ms: u64) -> String {
     span(if ms < 10_000 { ms } else { ms.saturating_add(500) / 1000 * 1000 })
 }
 
-pub(crate) fn clipped(text: &str, chars: usize) -> String {
-    text.char_indices().nth(chars).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+pub(crate) fn clipped(text: &str, max_chars: usize) -> String {
+    text.char_indices().nth(max_chars).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// A command of a user's program in one line, with its random tokens shortened.
@@ -73,7 +73,7 @@ pub(crate) fn traffic(text: &str) -> String {
 }
 
 pub(crate) fn traffic_reply(text: &str) -> String {
-    clipped(&traffic(text), RESULT_CHARS)
+    clipped(&traffic(text), MAX_RESULT_CHARS)
 }
 
 /// The time of day in UTC, with tenths of a second: `02:00:03.6`.
@@ -89,9 +89,12 @@ pub(crate) fn token(text: &str) -> String {
 /// The gist of the command `text`, with its values. Uses the strategy's short form if it fits this text: a variant may
 /// send another one.
 pub(crate) fn command(name: Option<CommandName>, text: &str, params: &[Param], short_commands: Commands) -> String {
-    match short_commands.iter().find(|(of, short)| Some(*of) == name && listing::abbreviates(short, text)) {
-        Some((_, short)) => statement(short, params),
-        None => clipped(&statement(&listing::in_one_line(text), params), COMMAND_CHARS),
+    match short_commands
+        .iter()
+        .find(|(command_name, short_form)| Some(*command_name) == name && listing::abbreviates(short_form, text))
+    {
+        Some((_, short_form)) => statement(short_form, params),
+        None => clipped(&statement(&listing::in_one_line(text), params), MAX_COMMAND_CHARS),
     }
 }
 
@@ -106,11 +109,11 @@ pub(crate) fn statement(text: &str, params: &[Param]) -> String {
     let is_script = text.contains("redis.call(");
     let is_redis = params.first().and_then(redis_key).is_some();
     let quote = if is_redis && !is_script { "" } else { "'" };
-    let keys = (1..=params.len()).rfind(|number| text.contains(&format!("KEYS[{number}]"))).unwrap_or(0);
+    let key_count = (1..=params.len()).rfind(|number| text.contains(&format!("KEYS[{number}]"))).unwrap_or(0);
     let mut text = if is_script { format!("EVAL {text}") } else { text.to_owned() };
     // `$1` is also the beginning of `$10`.
     for (index, param) in params.iter().enumerate().rev() {
-        let placeholder = match index.checked_sub(keys) {
+        let placeholder = match index.checked_sub(key_count) {
             _ if !is_script => format!("${}", index + 1),
             Some(argument) => format!("ARGV[{}]", argument + 1),
             None => format!("KEYS[{}]", index + 1),
@@ -149,11 +152,11 @@ fn text_of(param: &Param) -> String {
 pub(crate) fn two_lines(text: &str) -> String {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {
-        let word: String = word.chars().take(LINE_CHARS).collect();
+        let word: String = word.chars().take(MAX_LINE_CHARS).collect();
         let is_last = lines.len() == 2;
         match lines.last_mut() {
             Some(line) if line.is_empty() => *line = word,
-            Some(line) if line.chars().count() + word.chars().count() < LINE_CHARS => *line += &format!(" {word}"),
+            Some(line) if line.chars().count() + word.chars().count() < MAX_LINE_CHARS => *line += &format!(" {word}"),
             Some(line) if is_last => {
                 *line += " …";
                 break;

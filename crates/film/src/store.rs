@@ -1,4 +1,6 @@
 //! Updates the store's card from what the lab has read in the store.
+//!
+//! A reading is an event in which the observer reports the content of a store.
 
 use std::collections::BTreeMap;
 
@@ -28,12 +30,11 @@ pub(crate) enum StoreChange {
 
 #[derive(Debug, Default)]
 pub(crate) struct StoreReader {
-    /// The replica that sent each token.
-    senders: BTreeMap<String, String>,
+    replica_by_token: BTreeMap<String, String>,
     /// The nodes of each replica's grant, and the time until which the replica trusts it.
     grants: BTreeMap<String, (Vec<Endpoint>, i64)>,
     /// The lock that the card shows. Some strategies have one for each tick.
-    lock: String,
+    shown_lock: String,
 }
 
 impl StoreReader {
@@ -44,7 +45,7 @@ impl StoreReader {
             _ => return,
         };
         if let Some(replica) = event.replica() {
-            self.senders.extend(tokens.into_iter().map(|token| (token.to_owned(), replica.to_owned())));
+            self.replica_by_token.extend(tokens.into_iter().map(|token| (token.to_owned(), replica.to_owned())));
         }
     }
 
@@ -67,15 +68,15 @@ impl StoreReader {
         let margin_ms = event.until_us.map_or(0, |until_us| until_us.saturating_sub(event.at_us).div_ceil(1000) + 1);
         match (&event.kind, &event.source) {
             (Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }, _) => {
-                if *lock != self.lock && *state != LockState::Held && frame.store.holder().is_some() {
+                if *lock != self.shown_lock && *state != LockState::Held && frame.store.holder().is_some() {
                     return None;
                 }
                 // The lab cannot name the session of a replica that has died or finished. It is still the same holder.
-                let is_nameless = *state == LockState::Held && owner.is_none() && token.is_none();
-                if is_nameless && *lock == self.lock && frame.store.holder().is_some() {
+                let is_holder_unknown = *state == LockState::Held && owner.is_none() && token.is_none();
+                if is_holder_unknown && *lock == self.shown_lock && frame.store.holder().is_some() {
                     return None;
                 }
-                self.lock.clone_from(lock);
+                self.shown_lock.clone_from(lock);
                 frame.store.fencing_token = epoch.or(frame.store.fencing_token);
                 let new_holder = owner.as_ref().map(|owner| LockHolder {
                     replica: owner.replica.clone(),
@@ -86,41 +87,28 @@ impl StoreReader {
                 });
                 // A skip of time deletes the keys whose lease it ends, so they are read as free.
                 let until_us = event.until_us.unwrap_or(event.at_us);
-                let is_skipped = clock.skips_within(until_us.saturating_sub(SKIP_LAG_US)..=until_us)
+                let has_expired_in_skip = clock.skips_within(until_us.saturating_sub(SKIP_LAG_US)..=until_us)
                     && frame.store.holder().is_some_and(|holder| holder.left_ms(clock.ms(until_us)) == Some(0));
-                let state = if is_skipped && *state == LockState::Free { LockState::Expired } else { *state };
-                read_lock(&mut frame.store, state, new_holder, read_ms)
+                let state = if has_expired_in_skip && *state == LockState::Free { LockState::Expired } else { *state };
+                apply_lock_reading(&mut frame.store, state, new_holder, read_ms)
             }
             (Kind::Key { value, pttl_ms, .. }, Source::Store(Endpoint::Redis(number))) => {
                 let new_holder = value.as_ref().and_then(|token| {
                     Some(LockHolder {
-                        replica: self.senders.get(token)?.clone(),
+                        replica: self.replica_by_token.get(token)?.clone(),
                         token: short_text::token(token),
                         since_ms: read_ms,
                         until_ms: (*pttl_ms >= 0).then(|| read_ms.saturating_add(*pttl_ms)),
                         margin_ms,
                     })
                 });
-                read_key(frame.store.nodes.get_mut(usize::from(*number).checked_sub(1)?)?, new_holder, read_ms)
+                apply_key_reading(frame.store.nodes.get_mut(usize::from(*number).checked_sub(1)?)?, new_holder, read_ms)
             }
             (Kind::Row { key, row: Some(row), .. }, _) => {
                 let state = claim_state(&event.kind)?;
-                let tick = frame.ticks.iter().position(|tick| key.ends_with(&format!("@{tick}")))?;
-                let known = frame.store.claims.iter().position(|claim| claim.tick == tick);
-                let before = known.map(|index| frame.store.claims[index].clone());
                 let owner = row.get("owner").and_then(|owner| owner.as_str()?.parse::<AttemptId>().ok());
                 let version = row.get("version").and_then(|version| version.as_u64()).unwrap_or_default();
-                let mut path = before.as_ref().map(|claim| claim.path.clone()).unwrap_or_default();
-                path.push(state);
-                path.dedup();
-                let claim = ClaimSnapshot { tick, path, owner: owner.map(|owner| owner.replica), version };
-                // A skip of time touches every row, which must not bring an old tick's row back on the stage.
-                if before.as_ref() == Some(&claim) {
-                    return None;
-                }
-                frame.store.claims.retain(|other| other.tick != tick);
-                frame.store.claims.push(claim);
-                Some(StoreChange::Other)
+                apply_claim_reading(frame, key, state, owner, version)
             }
             _ => None,
         }
@@ -137,22 +125,46 @@ pub(crate) fn claim_state(kind: &Kind) -> Option<ClaimState> {
     }
 }
 
-fn read_lock(
+/// Applies a reading of the row `key` in `slot_claims`. The key ends with the planned time of its tick.
+fn apply_claim_reading(
+    frame: &mut Frame,
+    key: &str,
+    state: ClaimState,
+    owner: Option<AttemptId>,
+    version: u64,
+) -> Option<StoreChange> {
+    let tick = frame.ticks.iter().position(|tick| key.ends_with(&format!("@{tick}")))?;
+    let claim_index = frame.store.claims.iter().position(|claim| claim.tick == tick);
+    let previous_claim = claim_index.map(|index| frame.store.claims[index].clone());
+    let mut path = previous_claim.as_ref().map(|claim| claim.path.clone()).unwrap_or_default();
+    path.push(state);
+    path.dedup();
+    let claim = ClaimSnapshot { tick, path, owner: owner.map(|owner| owner.replica), version };
+    // A skip of time touches every row, which must not bring an old tick's row back on the stage.
+    if previous_claim.as_ref() == Some(&claim) {
+        return None;
+    }
+    frame.store.claims.retain(|other| other.tick != tick);
+    frame.store.claims.push(claim);
+    Some(StoreChange::Other)
+}
+
+fn apply_lock_reading(
     store: &mut StoreSnapshot,
     state: LockState,
     new_holder: Option<LockHolder>,
     read_ms: i64,
 ) -> Option<StoreChange> {
     match (state, store.holder().cloned()) {
-        (LockState::Held, Some(holder)) if is_same(new_holder.as_ref(), Some(&holder)) => {
-            renew(store.last_holder.as_mut()?, new_holder?)
+        (LockState::Held, Some(holder)) if is_same_holder(new_holder.as_ref(), Some(&holder)) => {
+            update_same_holder(store.last_holder.as_mut()?, new_holder?)
         }
         (LockState::Held, None) if new_holder.is_none() && store.state() == LockState::Held => None,
         (LockState::Held, holder) => {
             // A lease that is taken over at once may never be read as expired.
             let has_run_out = holder.as_ref().is_some_and(|holder| holder.left_ms(read_ms) == Some(0));
             if has_run_out {
-                expire(store, read_ms);
+                mark_expired(store, read_ms);
             }
             store.overwritten = holder.filter(|_| !has_run_out);
             store.last_holder = new_holder;
@@ -163,7 +175,7 @@ fn read_lock(
         }
         (state, _) if state == store.state() => None,
         (LockState::Expired, _) => {
-            expire(store, read_ms);
+            mark_expired(store, read_ms);
             Some(StoreChange::LockExpired)
         }
         (LockState::Free, holder) => {
@@ -177,21 +189,21 @@ fn read_lock(
 }
 
 /// Takes a new reading of the same holder. If its lease has grown, the lease counts as beginning at this reading.
-fn renew(known: &mut LockHolder, read: LockHolder) -> Option<StoreChange> {
-    let has_grown = read.until_ms > known.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
-    *known = LockHolder { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };
+fn update_same_holder(holder: &mut LockHolder, reading: LockHolder) -> Option<StoreChange> {
+    let has_grown = reading.until_ms > holder.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
+    *holder = LockHolder { since_ms: if has_grown { reading.since_ms } else { holder.since_ms }, ..reading };
     has_grown.then_some(StoreChange::Renewed)
 }
 
-fn expire(store: &mut StoreSnapshot, read_ms: i64) {
+fn mark_expired(store: &mut StoreSnapshot, read_ms: i64) {
     let end_ms = |holder: &LockHolder| holder.end_ms().map_or(read_ms, |end_ms| end_ms.min(read_ms));
     store.expired = store.last_holder.as_ref().map(|holder| (holder.replica.clone(), end_ms(holder)));
     store.path.push(LockState::Expired);
 }
 
-fn read_key(node: &mut NodeSnapshot, new_holder: Option<LockHolder>, read_ms: i64) -> Option<StoreChange> {
-    if is_same(new_holder.as_ref(), node.holder.as_ref()) {
-        return renew(node.holder.as_mut()?, new_holder?);
+fn apply_key_reading(node: &mut NodeSnapshot, new_holder: Option<LockHolder>, read_ms: i64) -> Option<StoreChange> {
+    if is_same_holder(new_holder.as_ref(), node.holder.as_ref()) {
+        return update_same_holder(node.holder.as_mut()?, new_holder?);
     }
     let left_ms = node.holder.as_ref().and_then(|before| before.left_ms(read_ms));
     let has_expired = new_holder.is_none() && left_ms.is_some_and(|ms| ms < EXPIRY_MARGIN_MS);
@@ -200,7 +212,7 @@ fn read_key(node: &mut NodeSnapshot, new_holder: Option<LockHolder>, read_ms: i6
     Some(if has_expired { StoreChange::KeyExpired } else { StoreChange::Other })
 }
 
-fn is_same(one: Option<&LockHolder>, other: Option<&LockHolder>) -> bool {
+fn is_same_holder(one: Option<&LockHolder>, other: Option<&LockHolder>) -> bool {
     let identity = |holder: &LockHolder| (holder.replica.clone(), holder.token.clone());
     one.map(identity) == other.map(identity)
 }

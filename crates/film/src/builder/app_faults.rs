@@ -7,10 +7,12 @@ use domain::ids::Endpoint;
 use super::FilmBuilder;
 use crate::{AppFault, FrameChange, Health, WireMessage};
 
-const BANK_ERROR: &str = "error 500";
+const BANK_ERROR_REPLY: &str = "error 500";
 
 impl FilmBuilder {
-    pub(super) fn handle_note(&mut self, note: &Note) {
+    /// Handles a note that `aegis app test` has logged about its fault. `Note::Trial` names the fault of the run, and
+    /// `Note::Strike` marks a moment at which that fault is injected.
+    pub(super) fn handle_application_note(&mut self, note: &Note) {
         match note {
             Note::Trial { trial } => self.trial = Some(*trial),
             Note::Strike { strike, replica, .. } => {
@@ -37,11 +39,15 @@ impl FilmBuilder {
             Note::RowLost { attempt, slot } => {
                 let tick = self.tick_of(slot);
                 let payments = &mut self.current.bank.payments;
-                let lost = payments.iter().position(|one| one.replica == attempt.replica && Some(one.tick) == tick);
-                let Some(index) = lost else { return };
+                let lost_index = payments
+                    .iter()
+                    .position(|payment| payment.replica == attempt.replica && Some(payment.tick) == tick);
+                let Some(index) = lost_index else { return };
+                // Without the lost payment, the tick's other accepted payments are numbered from 1 again.
                 payments.remove(index);
-                let others = payments.iter_mut().filter(|one| Some(one.tick) == tick && one.nth.is_ok());
-                others.zip(1..).for_each(|(one, nth)| one.nth = Ok(nth));
+                let remaining_payments =
+                    payments.iter_mut().filter(|payment| Some(payment.tick) == tick && payment.nth.is_ok());
+                remaining_payments.zip(1..).for_each(|(payment, nth)| payment.nth = Ok(nth));
                 self.begin_frame(FrameChange::AppFault(AppFault::RowLost), Some(&attempt.replica), None);
             }
             _ => {}
@@ -55,13 +61,13 @@ impl FilmBuilder {
         };
         // The replica never hears that its payment was accepted.
         if app_fault == AppFault::BankPaysAndFails
-            && let Some(accepted) = self.film.frames.iter_mut().rfind(|frame| frame.who == [name])
+            && let Some(acceptance_frame) = self.film.frames.iter_mut().rfind(|frame| frame.who == [name])
         {
-            accepted.messages.retain(|message| message.to != Endpoint::Bank || message.reply.is_none());
+            acceptance_frame.messages.retain(|message| message.to != Endpoint::Bank || message.reply.is_none());
         }
-        self.note_job(name, "the bank answered".into(), Some(BANK_ERROR));
+        self.note_job(name, "the bank answered".into(), Some(BANK_ERROR_REPLY));
         let reply = WireMessage {
-            reply: Some(BANK_ERROR.to_owned()),
+            reply: Some(BANK_ERROR_REPLY.to_owned()),
             ..WireMessage::request(name, Endpoint::Bank, String::new())
         };
         self.begin_frame(FrameChange::AppFault(app_fault), Some(name), Some(reply));

@@ -40,13 +40,13 @@ impl FilmBuilder {
             }
             Kind::LinkPassed { command: Some(command), direction: Direction::Request, .. } => {
                 if let Some(verb) =
-                    self.in_flight.holds_reply(&(name.clone(), Some(*command)), UNREAD, &self.current.faults)
+                    self.in_flight.hold_reply_if_blocked(&(name.clone(), Some(*command)), UNREAD, &self.current.faults)
                 {
                     self.begin_or_merge_frame(FrameChange::ReplyStuck(verb), name, None);
                 }
             }
             Kind::LinkPassed { .. } => {}
-            _ if self.claim_card(id) => self.handle_shown_attempt(id, event),
+            _ if self.show_attempt_on_card(id) => self.handle_shown_attempt(id, event),
             Kind::Finished { outcome: Outcome::Skipped, why, .. } => {
                 let change =
                     if *why == LoggedWhy::Known(Why::Missed) { FrameChange::Misses } else { FrameChange::StillBusy };
@@ -59,23 +59,24 @@ impl FilmBuilder {
     /// The only time in that statement is the tick's, so it gets the name that the tick has on the stage.
     fn note_audit_statement(&mut self, id: &AttemptId, command: &StoreCommand) {
         let Some(tick) = self.tick_of_attempt(id) else { return };
-        let name = |param: &Param| match param {
+        let with_tick_name = |param: &Param| match param {
             Param::Time(_) => Param::Text(self.current.tick_name(tick)),
             other => other.clone(),
         };
-        let params: Vec<Param> = command.params.iter().map(name).collect();
+        let params: Vec<Param> = command.params.iter().map(with_tick_name).collect();
         self.film.audit_statements.insert(id.replica.clone(), short_text::statement(&command.text, &params));
     }
 
-    /// Whether the replica's card shows this attempt. It moves on to a new attempt once its own has finished.
-    fn claim_card(&mut self, id: &AttemptId) -> bool {
-        let is_open = |id: &AttemptId| self.attempts.get(id).is_some_and(|attempt| attempt.finished.is_none());
+    /// Puts this attempt on its replica's card, unless the card still shows another attempt that has not finished.
+    /// Returns whether the card now shows this attempt.
+    fn show_attempt_on_card(&mut self, id: &AttemptId) -> bool {
+        let is_unfinished = |id: &AttemptId| self.attempts.get(id).is_some_and(|attempt| attempt.finished.is_none());
         match self.shown_attempts.get(&id.replica) {
             Some(shown) if shown == id => return true,
-            Some(shown) if is_open(shown) && shown.incarnation >= id.incarnation => return false,
+            Some(shown) if is_unfinished(shown) && shown.incarnation >= id.incarnation => return false,
             _ => {}
         }
-        let Some(tick) = self.tick_of_attempt(id).filter(|_| is_open(id)) else { return false };
+        let Some(tick) = self.tick_of_attempt(id).filter(|_| is_unfinished(id)) else { return false };
         let is_retry = self.is_retry(id);
         self.replica(&id.replica).begin(tick, is_retry);
         if is_retry && self.has_scripts && !self.film.config.rules.retries {
@@ -123,19 +124,19 @@ impl FilmBuilder {
         replica.apply(&event.kind, attempt, self.film.config.of_replica(name), self.short_commands);
         let has_found_mark = replica.has_found_mark;
         // After a wait, or with a done mark, it matters why the job starts.
-        let has_own_start = replica.wait != LockWait::None || replica.note(Anchor::ReadMark).is_some();
+        let start_needs_own_frame = replica.wait != LockWait::None || replica.note(Anchor::ReadMark).is_some();
         if self.skipped_attempts.contains(id) && self.step_scope != StepScope::Single {
             return self.handle_skipped_attempt(name, &event.kind);
         }
         // The bank's answer has had its frame, even if the replica leaves a moment before it reads that answer.
-        let has_arrived = attempt.effect_sent_us.is_some()
-            && self.current.bank.payments.iter().any(|one| one.replica == name && Some(one.tick) == tick);
+        let has_payment_arrived = attempt.effect_sent_us.is_some()
+            && self.current.bank.payments.iter().any(|payment| payment.replica == name && Some(payment.tick) == tick);
         let is_unanswered =
-            attempt.effect_answer.is_none() && (self.in_flight.is_stuck(name, Endpoint::Bank) || !has_arrived);
+            attempt.effect_answer.is_none() && (self.in_flight.is_stuck(name, Endpoint::Bank) || !has_payment_arrived);
         match &event.kind {
             Kind::Task { to: TaskState::Due, .. } => self.begin_or_merge_frame(FrameChange::Due, name, None),
             Kind::Task { to: TaskState::Running, .. }
-                if !has_own_start && self.has_just_got_reply(name) && self.is_same_move() =>
+                if !start_needs_own_frame && self.has_just_got_reply(name) && self.is_same_move() =>
             {
                 self.update_last_frame()
             }
@@ -143,7 +144,7 @@ impl FilmBuilder {
             Kind::Granted { nodes, trusted_until_us, .. } => {
                 let trusted_ms = trusted_until_us.unwrap_or(u64::MAX).saturating_sub(event.at_us) / 1000;
                 let until_ms = self.current.time_ms.saturating_add_unsigned(trusted_ms);
-                self.reader.note_grant(&mut self.current, name, nodes, until_ms);
+                self.store_reader.note_grant(&mut self.current, name, nodes, until_ms);
                 self.seen_replies.remove(name);
                 self.current
                     .kept_messages
@@ -154,8 +155,8 @@ impl FilmBuilder {
                 self.begin_frame(FrameChange::GivesUp, Some(name), None)
             }
             Kind::GateReached { gate: Gate::Check, .. } => self.begin_frame(FrameChange::WorkDone, Some(name), None),
-            Kind::GateReached { gate: Gate::Effect, .. } => self.check(name),
-            Kind::EffectSent { epoch, .. } => self.pay(name, *epoch),
+            Kind::GateReached { gate: Gate::Effect, .. } => self.show_last_check(name),
+            Kind::EffectSent { epoch, .. } => self.handle_payment_sent(name, *epoch),
             Kind::EffectAnswered { answer, .. } => {
                 self.in_flight.answer(&(name.to_owned(), None));
                 match answer {
@@ -169,8 +170,8 @@ impl FilmBuilder {
             Kind::FoundDone { .. } => self.begin_frame(FrameChange::FindsDone, Some(name), None),
             Kind::MarkedDone { .. } => {
                 let marks = &mut self.current.store.done_marks;
-                let new = tick.filter(|tick| marks.iter().all(|(marked, _)| marked != tick));
-                marks.extend(new.map(|tick| (tick, name.to_owned())));
+                let newly_marked_tick = tick.filter(|tick| marks.iter().all(|(marked, _)| marked != tick));
+                marks.extend(newly_marked_tick.map(|tick| (tick, name.to_owned())));
                 self.begin_frame(FrameChange::MarksDone, Some(name), None);
             }
             Kind::Finished { why: LoggedWhy::Known(Why::Missed), .. } => {
@@ -188,20 +189,22 @@ impl FilmBuilder {
 
     fn handle_command_event(&mut self, name: &str, kind: &Kind) {
         match kind {
-            Kind::Sent { command, .. } => self.send(name, command),
-            Kind::Answered { command, reply, .. } => self.answer(name, *command, reply),
+            Kind::Sent { command, .. } => self.handle_command_sent(name, command),
+            Kind::Answered { command, reply, .. } => self.handle_command_answered(name, *command, reply),
             _ => {}
         }
     }
 
     /// Moves a replica through the lock's outline, also in the last frame if that shows the cause.
-    fn handle_machine_transition(&mut self, name: &str, real: &str) {
+    fn handle_machine_transition(&mut self, name: &str, machine_state: &str) {
         let Some(outline) = self.film.config.outline() else { return };
         let store = self.film.config.store;
-        let Some(state) = outline.follow(self.replica(name), real, store) else { return };
+        let Some(outline_state) = outline.follow(self.replica(name), machine_state, store) else { return };
         let shows_cause = match self.last().change {
-            FrameChange::Replied(..) | FrameChange::TimedOut(_) => ![SENT, GAVE_UP, outline.first()].contains(&state),
-            FrameChange::Sent(MessageVerb::Pay) => state == SENT,
+            FrameChange::Replied(..) | FrameChange::TimedOut(_) => {
+                ![SENT, GAVE_UP, outline.first()].contains(&outline_state)
+            }
+            FrameChange::Sent(MessageVerb::Pay) => outline_state == SENT,
             FrameChange::GivesUp | FrameChange::Ends => true,
             _ => false,
         };
@@ -220,16 +223,16 @@ impl FilmBuilder {
             Kind::Answered { name: command, .. } => command.known().and_then(MessageVerb::of).is_some(),
             kind => matches!(kind, Kind::Finished { .. }),
         };
-        let is_shared =
-            self.last().change == FrameChange::FleetMove && !self.breaks.contains_key(&self.film.frames.len());
+        let is_last_frame_shared = self.last().change == FrameChange::FleetMove
+            && !self.merge_boundaries.contains_key(&self.film.frames.len());
         if is_new {
             self.in_flight.forget(name);
-            match self.film.frames.last_mut().filter(|_| is_shared) {
+            match self.film.frames.last_mut().filter(|_| is_last_frame_shared) {
                 Some(last) => last.who.push(name.to_owned()),
                 None => self.begin_frame(FrameChange::FleetMove, Some(name), None),
             }
         }
-        if is_shared {
+        if is_last_frame_shared {
             self.update_replica_in_last_frame(name);
         }
     }
@@ -245,7 +248,7 @@ impl FilmBuilder {
 
     /// Whether the last frame belongs to the move that is going on. Each move by hand gets a frame of its own.
     pub(super) fn is_same_move(&self) -> bool {
-        self.last().seq > self.step_seq || (self.is_last_recent() && self.step_scope == StepScope::Other)
+        self.last().seq > self.step_start_seq || (self.is_last_frame_recent() && self.step_scope == StepScope::Other)
     }
 
     pub(super) fn has_just_got_reply(&self, name: &str) -> bool {
@@ -260,7 +263,7 @@ impl FilmBuilder {
     }
 
     /// Shows the last check before the payment. A claim's check is a command, which has had its own frames.
-    fn check(&mut self, name: &str) {
+    fn show_last_check(&mut self, name: &str) {
         self.replica(name).checked_ms = Some(self.current.time_ms);
         let config = self.film.config.of_replica(name);
         if config.has_line(Anchor::Check) && config.store != StoreKind::Claim {

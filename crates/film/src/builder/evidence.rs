@@ -10,11 +10,11 @@ use crate::message::UNREAD;
 use crate::{KeepReason, MessageAnswer, MessageVerb, StoreKind, StoreSnapshot, WireMessage};
 
 impl FilmBuilder {
-    /// A link keeps its latest message for each `KeepReason`.
-    pub(super) fn keep(&mut self, keep_reason: KeepReason, message: WireMessage) {
-        self.current
-            .kept_messages
-            .retain(|(other, kept)| *other != keep_reason || !kept.is_on(&message.replica, message.to));
+    /// Keeps a message visible on its wire after its trip. A link keeps only its latest message for each `KeepReason`.
+    pub(super) fn keep_message(&mut self, keep_reason: KeepReason, message: WireMessage) {
+        self.current.kept_messages.retain(|(kept_reason, kept_message)| {
+            *kept_reason != keep_reason || !kept_message.is_on(&message.replica, message.to)
+        });
         self.current.kept_messages.push((keep_reason, message));
     }
 
@@ -37,7 +37,7 @@ impl FilmBuilder {
             _ => has_grant && answer == MessageAnswer::No,
         };
         if is_decisive {
-            self.keep(KeepReason::Decisive, reply.clone());
+            self.keep_message(KeepReason::Decisive, reply.clone());
         }
     }
 
@@ -46,11 +46,12 @@ impl FilmBuilder {
     }
 
     pub(super) fn lose_reply_to(&mut self, command: WireMessage) {
-        self.keep(KeepReason::Lost, WireMessage { reply: Some(UNREAD.to_owned()), ..command });
+        self.keep_message(KeepReason::Lost, WireMessage { reply: Some(UNREAD.to_owned()), ..command });
         self.infer_lost_grant_replies();
     }
 
-    /// Nobody has read a lost reply. But if the store has the replica's token, the reply was a yes.
+    /// Fills in the text of lost replies to an acquire. Nobody has read such a reply, but if the store has the
+    /// replica's token, the reply was a grant.
     pub(super) fn infer_lost_grant_replies(&mut self) {
         let store = &self.current.store;
         for (_, message) in &mut self.current.kept_messages {
@@ -63,31 +64,36 @@ impl FilmBuilder {
                 }
                 _ => store.holder(),
             };
-            let yes = match self.film.config.store {
+            let grant_reply = match self.film.config.store {
                 StoreKind::LeaseRow | StoreKind::Claim => "1 row",
                 _ if message.command.starts_with("SET ") => "OK",
                 _ => continue,
             };
             if holder.is_some_and(|holder| holder.replica == message.replica) {
-                message.reply = Some(yes.to_owned());
+                message.reply = Some(grant_reply.to_owned());
             }
         }
     }
 
     /// Notes if the release that has just been answered has freed the lock of another replica.
     pub(super) fn note_release(&mut self, name: &str) {
-        let Some(freed) = self.current.store.deleted.as_ref().map(|holder| holder.replica.clone()) else { return };
-        if freed != name && self.last().store.is_held_by(&freed) && self.replica(&freed).is_running {
-            self.current.store.foreign_release = Some((name.to_owned(), freed));
+        let Some(freed_holder) = self.current.store.deleted.as_ref().map(|holder| holder.replica.clone()) else {
+            return;
+        };
+        if freed_holder != name && self.last().store.is_held_by(&freed_holder) && self.replica(&freed_holder).is_running
+        {
+            self.current.store.foreign_release = Some((name.to_owned(), freed_holder));
         }
     }
 
     /// Notes if the latest reading has taken the lock from a holder that has not released it.
-    pub(super) fn note_lost_lock(&mut self, before: &StoreSnapshot) {
+    pub(super) fn note_lost_lock(&mut self, previous_store: &StoreSnapshot) {
         let config = &self.film.config;
-        let lives_in_session =
+        let is_session_lock =
             config.store == StoreKind::Holder && !config.has_lease && config.stores == [Endpoint::Postgres];
-        let Some(holder) = before.holder().and_then(|holder| self.current.replica(&holder.replica)) else { return };
+        let Some(holder) = previous_store.holder().and_then(|holder| self.current.replica(&holder.replica)) else {
+            return;
+        };
         let is_stuck_release = |message: &WireMessage| {
             message.replica == holder.name && message.verb == Some(MessageVerb::Release) && message.reply.is_none()
         };
@@ -96,15 +102,15 @@ impl FilmBuilder {
         if !holder.has_grant || has_released || self.current.store.is_held_by(&holder.name) {
             return;
         }
-        if lives_in_session {
+        if is_session_lock {
             self.current.store.lost_session = Some(holder.name.clone());
         }
-        let is_wiped = matches!(
+        let has_store_lost_data = matches!(
             self.last().changed_faults.first(),
             Some(Fault::Kill { process: ProcessName::Store(_) } | Fault::Failover { .. })
         );
         // The lock's machine begins anew, because its only arrow from Held to Free is the release.
-        if (lives_in_session || is_wiped) && self.current.store.state() == LockState::Free {
+        if (is_session_lock || has_store_lost_data) && self.current.store.state() == LockState::Free {
             self.current.store.path.clear();
         }
     }

@@ -28,7 +28,7 @@ impl FilmBuilder {
             Fault::Kill { process } | Fault::Restart { process } => match process {
                 ProcessName::Replica(name) => {
                     self.note_interruption(name, JournalEntryKind::Crash, "crashed here");
-                    self.stop(name, Health::Crashed);
+                    self.stop_replica(name, Health::Crashed);
                     FrameChange::Crashed
                 }
                 ProcessName::Store(store) => {
@@ -64,7 +64,7 @@ impl FilmBuilder {
         {
             self.lose_reply_to(command);
         }
-        let mut late = None;
+        let mut late_request = None;
         let change = match fault {
             // The process reports by itself that it runs again.
             Fault::Pause { process: ProcessName::Replica(_) }
@@ -81,20 +81,20 @@ impl FilmBuilder {
             | Fault::Restart { process: ProcessName::Store(store) } => FrameChange::StoreBack(*store),
             Fault::Cut { replica, endpoint } | Fault::Hold { replica, endpoint, .. } => {
                 match self.in_flight.release_stuck(replica, *endpoint, &self.current.faults) {
-                    Some(message) if self.is_dropping => {
-                        self.keep(KeepReason::Lost, message);
+                    Some(message) if self.drops_held_messages => {
+                        self.keep_message(KeepReason::Lost, message);
                         FrameChange::Dropped
                     }
                     Some(message) => {
                         self.note_arrival(replica);
                         if self.film.config.workload == WorkloadKind::Jobs && !self.in_flight.is_awaited(&message) {
-                            self.keep(
+                            self.keep_message(
                                 if message.reply.is_some() { KeepReason::Lost } else { KeepReason::Late },
                                 message.clone(),
                             );
                         }
-                        late = message.reply.is_none().then_some(message);
-                        if late.is_some() { FrameChange::ArrivesLate } else { FrameChange::FaultEnds }
+                        late_request = message.reply.is_none().then_some(message);
+                        if late_request.is_some() { FrameChange::ArrivesLate } else { FrameChange::FaultEnds }
                     }
                     None => FrameChange::FaultEnds,
                 }
@@ -105,7 +105,7 @@ impl FilmBuilder {
             | Fault::Clock { .. }
             | Fault::Failover { .. } => FrameChange::FaultEnds,
         };
-        self.show_fault(change, fault, late);
+        self.show_fault(change, fault, late_request);
     }
 
     /// The faults that one step puts on several links share a frame.
@@ -115,40 +115,42 @@ impl FilmBuilder {
         if let Some(app_fault) = self.single_request_fault(change, fault) {
             return self.begin_frame(FrameChange::AppFault(app_fault), who, message);
         }
-        let last = self.last();
-        let is_alike = last.changed_faults.first().is_some_and(|other| discriminant(other) == discriminant(fault));
-        let is_shared = is_alike && last.seq > self.step_seq && crate::in_flight::link_of(fault).is_some();
+        let last_frame = self.last();
+        let is_same_kind =
+            last_frame.changed_faults.first().is_some_and(|other| discriminant(other) == discriminant(fault));
+        let shares_last_frame =
+            is_same_kind && last_frame.seq > self.step_start_seq && crate::in_flight::link_of(fault).is_some();
         match who {
-            Some(who) if is_shared => self.begin_or_merge_frame(change, who, message),
+            Some(who) if shares_last_frame => self.begin_or_merge_frame(change, who, message),
             _ => self.begin_frame(change, who, message),
         }
-        if let [_, .., last] = self.film.frames.as_mut_slice() {
-            last.changed_faults.push(fault.clone());
+        if let [_, .., last_frame] = self.film.frames.as_mut_slice() {
+            last_frame.changed_faults.push(fault.clone());
         }
     }
 
     pub(super) fn change_process(&mut self, name: &str, state: ProcessState) {
         let is_new = self.current.replica(name).is_none();
-        let since_ms = self.current.time_ms;
+        let now_ms = self.current.time_ms;
         let replica = self.replica(name);
         let change = match (state, replica.health) {
             (ProcessState::Started, _) if is_new => FrameChange::Joined,
             // The fault has the frame.
-            (ProcessState::Stopped, Health::Up) => return replica.health = Health::Paused { since_ms },
+            (ProcessState::Stopped, Health::Up) => return replica.health = Health::Paused { since_ms: now_ms },
             (ProcessState::Continued, Health::Paused { since_ms: began_ms }) => {
-                replica.paused_ms = Some(since_ms.saturating_sub(began_ms));
+                replica.paused_ms = Some(now_ms.saturating_sub(began_ms));
                 replica.health = Health::Up;
                 FrameChange::Resumed
             }
             (ProcessState::Started, Health::Crashed | Health::Exited) => {
                 replica.clear();
                 replica.health = Health::Up;
-                replica.restarted_ms = Some(since_ms);
+                replica.restarted_ms = Some(now_ms);
                 self.shown_attempts.remove(name);
                 FrameChange::Restarted
             }
             (ProcessState::Gone, Health::Up | Health::Paused { .. }) => {
-                self.stop(name, Health::Exited);
+                self.stop_replica(name, Health::Exited);
                 FrameChange::Exited
             }
             _ => return,
@@ -162,16 +164,16 @@ impl FilmBuilder {
         if self.has_scripts && matches!(self.last().change, FrameChange::Replied(..)) {
             self.update_last_frame();
         }
-        self.step_seq = self.current.seq;
+        self.step_start_seq = self.current.seq;
         self.step_scope = match action.as_step() {
             Some(([_], None)) => StepScope::Single,
             Some((_, None)) => StepScope::Several,
             _ => StepScope::Other,
         };
         if self.is_in_lockstep || self.step_scope != StepScope::Other || matches!(action, Action::Fire(_)) {
-            self.breaks.insert(self.film.frames.len(), self.step_scope);
+            self.merge_boundaries.insert(self.film.frames.len(), self.step_scope);
         }
-        self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
+        self.drops_held_messages = matches!(action, Action::Heal { drop: true, .. });
         match action {
             Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {
                 self.current.skipped_ms = self.current.skipped_ms.saturating_add(*ms);
@@ -196,7 +198,7 @@ impl FilmBuilder {
         }
     }
 
-    fn stop(&mut self, name: &str, health: Health) {
+    fn stop_replica(&mut self, name: &str, health: Health) {
         let replica = self.replica(name);
         replica.health = health;
         replica.is_running = false;

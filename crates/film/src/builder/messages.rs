@@ -17,7 +17,8 @@ use crate::{
 const RENEW: MessageVerb = MessageVerb::Auxiliary(CommandName::Renew);
 
 impl FilmBuilder {
-    pub(super) fn send(&mut self, name: &str, command: &StoreCommand) {
+    /// Puts a command on its wire, and gives it a frame unless it is a repeat or an auxiliary command that passes.
+    pub(super) fn handle_command_sent(&mut self, name: &str, command: &StoreCommand) {
         let Some(verb) = command.name.known().and_then(MessageVerb::of) else { return };
         let mut text = short_text::command(command.name.known(), &command.text, &command.params, self.short_commands);
         let mut statement = short_text::statement(&command.text, &command.params);
@@ -33,8 +34,8 @@ impl FilmBuilder {
             });
         }
         // A quorum lock repeats its release on the nodes that have not answered.
-        let is_repeat = self.has_seen_reply(name, |heard, reply| {
-            heard == verb && (reply.to == command.to || verb == MessageVerb::Release)
+        let is_repeat = self.has_seen_reply(name, |seen_verb, reply| {
+            seen_verb == verb && (reply.to == command.to || verb == MessageVerb::Release)
         });
         let was_stuck = self.in_flight.is_stuck(name, command.to);
         let key = (name.to_owned(), Some(command.command));
@@ -49,7 +50,7 @@ impl FilmBuilder {
         }
     }
 
-    pub(super) fn answer(&mut self, name: &str, id: CommandId, reply: &Reply) {
+    pub(super) fn handle_command_answered(&mut self, name: &str, id: CommandId, reply: &Reply) {
         if matches!(reply, Reply::Adapter { line, .. } if protocol::Loss::parse(line).is_some()) {
             return self.begin_frame(FrameChange::ReportsLoss, Some(name), None);
         }
@@ -75,12 +76,12 @@ impl FilmBuilder {
             self.note_release(name);
         }
         if verb == RENEW && answer == Some(MessageAnswer::Yes) && self.replica(name).is_running {
-            return self.renew(name, message);
+            return self.show_renewal(name, message);
         }
         // A night gives a waiting replica only a few tries, and a wrong script may change the key in any of them.
         if !self.has_scripts
-            && self.has_seen_reply(name, |heard, reply| {
-                heard == verb && reply.to == message.to && reply.reply == message.reply
+            && self.has_seen_reply(name, |seen_verb, reply| {
+                seen_verb == verb && reply.to == message.to && reply.reply == message.reply
             })
         {
             return;
@@ -94,8 +95,8 @@ impl FilmBuilder {
         }
     }
 
-    /// Renewals with nothing between them share a frame, which shows the latest.
-    fn renew(&mut self, name: &str, message: WireMessage) {
+    /// Shows a successful renewal. Renewals with nothing between them share a frame, which shows the latest.
+    fn show_renewal(&mut self, name: &str, message: WireMessage) {
         let change = FrameChange::Replied(RENEW, MessageAnswer::Yes);
         self.current.store.was_renewed = true;
         let is_next_round = self.last().messages.iter().any(|shown| shown.to == message.to);
@@ -105,11 +106,11 @@ impl FilmBuilder {
         self.begin_or_merge_frame(change, name, Some(message));
     }
 
-    fn has_seen_reply(&self, name: &str, is: impl Fn(MessageVerb, &WireMessage) -> bool) -> bool {
-        self.seen_replies.get(name).is_some_and(|heard| heard.iter().any(|(verb, reply)| is(*verb, reply)))
+    fn has_seen_reply(&self, name: &str, is_match: impl Fn(MessageVerb, &WireMessage) -> bool) -> bool {
+        self.seen_replies.get(name).is_some_and(|replies| replies.iter().any(|(verb, reply)| is_match(*verb, reply)))
     }
 
-    pub(super) fn pay(&mut self, name: &str, fencing_token: Option<u64>) {
+    pub(super) fn handle_payment_sent(&mut self, name: &str, fencing_token: Option<u64>) {
         let tick = self.replica(name).tick.unwrap_or_default();
         let config = &self.film.config;
         let amount = euros(AMOUNT);
@@ -152,7 +153,7 @@ impl FilmBuilder {
         });
         self.note_payment(name, answer);
         let reply = bank_reply(answer);
-        if self.in_flight.holds_reply(&(name.clone(), None), reply, &self.current.faults).is_some() {
+        if self.in_flight.hold_reply_if_blocked(&(name.clone(), None), reply, &self.current.faults).is_some() {
             return self.begin_frame(FrameChange::ReplyStuck(MessageVerb::Pay), Some(name), None);
         }
         let message =
@@ -160,7 +161,7 @@ impl FilmBuilder {
         let is_lost = self.will_lose_reply(name, Endpoint::Bank) || self.in_flight.is_lost(&(name.clone(), None));
         if is_lost {
             self.in_flight.lose_reply(name, Endpoint::Bank);
-            self.keep(KeepReason::Lost, message.clone());
+            self.keep_message(KeepReason::Lost, message.clone());
         }
         let message = (self.replica(name).is_alive() && !is_lost).then_some(message);
         let answer =

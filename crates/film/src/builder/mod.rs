@@ -42,8 +42,9 @@ use crate::{
 };
 
 /// A lease that runs out after this long without a change gets a frame halfway, in which it counts down.
-const LONG_WAIT_MS: i64 = 1000;
+const MIN_COUNTDOWN_MS: i64 = 1000;
 
+/// Folds the events of a log, one at a time, into the frames of a [`Film`].
 pub(crate) struct FilmBuilder {
     film: Film,
     short_commands: Commands,
@@ -61,33 +62,34 @@ pub(crate) struct FilmBuilder {
     /// The attempts of a fleet that find the lock taken.
     skipped_attempts: BTreeSet<AttemptId>,
     /// The unanswered requests of a user's program, each with the `seq` of its entry in the journal.
-    requests: BTreeMap<programs::RequestId, u64>,
+    unanswered_requests: BTreeMap<programs::RequestId, u64>,
     /// The lock of a call that names none.
     default_lock: String,
     /// The call of the current step, until it is sent. The engine skips one that a program would not make.
     next_call: Option<Call>,
     highest_tokens: BTreeMap<LockName, Option<u64>>,
-    /// The event with which the latest step began.
-    step_seq: u64,
+    /// The `seq` of the event with which the latest step began.
+    step_start_seq: u64,
     step_scope: StepScope,
     is_in_lockstep: bool,
-    /// The indices of the frames that must not be joined with earlier ones, each with the step that began there.
-    breaks: BTreeMap<usize, StepScope>,
-    /// Whether that step heals links without delivering what they held back.
-    is_dropping: bool,
+    /// The indices of the frames that `fleet` must not merge with earlier frames, each with the scope of the step that
+    /// began there.
+    merge_boundaries: BTreeMap<usize, StepScope>,
+    /// Whether the latest step heals links without delivering the messages that they held back.
+    drops_held_messages: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
     seen_replies: BTreeMap<String, Vec<(MessageVerb, WireMessage)>>,
     /// The fault of an application's run.
     trial: Option<Trial>,
     in_flight: InFlightMessages,
-    reader: StoreReader,
+    store_reader: StoreReader,
 }
 
 impl FilmBuilder {
     pub fn build(excerpt: LogExcerpt, focus: Focus, clock: StageClock, results: &[TickResult]) -> Film {
         let mut builder = FilmBuilder::new(&excerpt, focus, clock);
         for event in excerpt.lead_in.iter().chain(&excerpt.events) {
-            builder.reader.note_tokens(event);
+            builder.store_reader.note_tokens(event);
         }
         for (at_us, event) in in_order(excerpt.lead_in.iter().copied()) {
             builder.apply(at_us, event);
@@ -132,19 +134,19 @@ impl FilmBuilder {
             processes: ProcessRecords::default(),
             shown_attempts: BTreeMap::new(),
             skipped_attempts: skipped_attempts(excerpt),
-            requests: BTreeMap::new(),
+            unanswered_requests: BTreeMap::new(),
             next_call: None,
             default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
-            step_seq: 0,
+            step_start_seq: 0,
             step_scope: StepScope::Other,
             is_in_lockstep: setup.is_in_lockstep(),
-            breaks: BTreeMap::new(),
-            is_dropping: false,
+            merge_boundaries: BTreeMap::new(),
+            drops_held_messages: false,
             seen_replies: BTreeMap::new(),
             trial: None,
             in_flight: InFlightMessages::default(),
-            reader: StoreReader::default(),
+            store_reader: StoreReader::default(),
         }
     }
 
@@ -177,7 +179,7 @@ impl FilmBuilder {
         if let Some(id) = event.kind.attempt() {
             self.attempts.entry(id.clone()).or_default().apply(event);
         }
-        self.count(&event.kind);
+        self.add_to_tally(&event.kind);
         match &event.kind {
             Kind::StepBegan { action, .. } => self.begin_step(action, event.at_us),
             Kind::StepEnded { step, .. } => {
@@ -185,7 +187,7 @@ impl FilmBuilder {
                 self.next_call = None;
             }
             Kind::Sent { attempt: None, .. } if self.next_call.is_some() => {
-                self.next_call.take().iter().for_each(|call| self.call(call));
+                self.next_call.take().iter().for_each(|call| self.begin_call(call));
             }
             Kind::Ended { .. } => self.film.is_over = true,
             Kind::Set { .. } if !self.current.ticks.is_empty() => {
@@ -206,8 +208,9 @@ impl FilmBuilder {
     }
 
     fn finish(mut self, results: &[TickResult]) -> Film {
-        let is_own = |result: &&TickResult| covers(&self.focus, &result.slot) && self.tick_of(&result.slot).is_some();
-        let results: Vec<&TickResult> = results.iter().filter(is_own).collect();
+        let is_in_film =
+            |result: &&TickResult| covers(&self.focus, &result.slot) && self.tick_of(&result.slot).is_some();
+        let results: Vec<&TickResult> = results.iter().filter(is_in_film).collect();
         let is_decided = !results.is_empty() && results.iter().all(|result| result.is_over);
         let is_unpaid = is_decided && results.iter().all(|result| result.payments.is_empty());
         let is_application = self.film.config.workload == WorkloadKind::Application;
@@ -229,25 +232,22 @@ impl FilmBuilder {
             last.bank.unpaid = unpaid;
         }
         if config.workload == WorkloadKind::Jobs && self.current.replicas.len() >= MIN_FLEET_SIZE {
-            *frames = fleet::merge_frames(config, std::mem::take(frames), &self.breaks);
+            *frames = fleet::merge_frames(config, std::mem::take(frames), &self.merge_boundaries);
         }
         if let [opening, first, ..] = frames.as_mut_slice() {
             opening.time_ms = opening.time_ms.min(first.time_ms);
         }
         let outcome = Summary::of(results.iter().copied()).map(|summary| summary.outcome);
-        let repeats: Vec<u64> = results.iter().filter_map(|result| Some(result.payments.get(1)?.event)).collect();
+        let second_payment_seqs: Vec<u64> =
+            results.iter().filter_map(|result| Some(result.payments.get(1)?.event)).collect();
         for index in 0..frames.len() {
-            let shows_repeat = frames[index].bank.payments.iter().any(|payment| repeats.contains(&payment.seq));
+            let shows_repeat =
+                frames[index].bank.payments.iter().any(|payment| second_payment_seqs.contains(&payment.seq));
             frames[index].bank.outcome = outcome.filter(|_| shows_repeat || (is_decided && index + 1 == frames.len()));
             frames[index].caption = caption::of(config, &frames[index.saturating_sub(1)], &frames[index]);
         }
         expire_with_skips(frames);
-        // The last picture explains the ending by the results beside the lines, which a script would cover.
-        for replica in frames.last_mut().into_iter().flat_map(|last| &mut last.replicas) {
-            if replica.state().is_final() {
-                replica.script = None;
-            }
-        }
+        hide_finished_scripts(frames);
         self.film
     }
 
@@ -270,7 +270,7 @@ impl FilmBuilder {
     }
 
     /// A command between the attempts, such as a leader's renewal, counts towards the latest tick.
-    fn count(&mut self, kind: &Kind) {
+    fn add_to_tally(&mut self, kind: &Kind) {
         let tick = kind.attempt().map_or(self.current.ticks.len().checked_sub(1), |id| self.tick_of_attempt(id));
         if let Some(tick) = tick {
             self.current.tallies[tick].count(kind);
@@ -287,11 +287,11 @@ impl FilmBuilder {
 
     fn read_store(&mut self, event: &Event) {
         let before = self.current.store.clone();
-        let Some(store_change) = self.reader.apply(&mut self.current, event, &self.film.clock) else { return };
+        let Some(store_change) = self.store_reader.apply(&mut self.current, event, &self.film.clock) else { return };
         self.infer_lost_grant_replies();
         self.note_lost_lock(&before);
-        let is_recent = self.is_last_recent();
-        let explains_it = matches!(
+        let is_recent = self.is_last_frame_recent();
+        let last_frame_shows_cause = matches!(
             self.last().change,
             FrameChange::Replied(..)
                 | FrameChange::ReplyStuck(_)
@@ -306,7 +306,7 @@ impl FilmBuilder {
                 | FrameChange::Returns(..)
         );
         let is_reply_due = self.in_flight.is_reply_due()
-            || self.requests.keys().any(|(name, to, ..)| !self.in_flight.is_stuck(name, *to));
+            || self.unanswered_requests.keys().any(|(name, to, ..)| !self.in_flight.is_stuck(name, *to));
         // However late the reading is, nothing but the restart has happened to the lock.
         let is_lost_in_restart = matches!(self.last().change, FrameChange::StoreBack(_))
             && before.holder().is_some()
@@ -318,10 +318,12 @@ impl FilmBuilder {
                 self.begin_frame(FrameChange::Expired, owner.as_deref(), None);
             }
             StoreChange::KeyExpired if self.last().change == FrameChange::Expired => self.update_last_frame(),
-            StoreChange::Renewed if is_recent && explains_it && !is_reply_due => self.update_last_frame(),
+            StoreChange::Renewed if is_recent && last_frame_shows_cause && !is_reply_due => self.update_last_frame(),
             StoreChange::KeyExpired | StoreChange::Renewed => {}
             StoreChange::Other if is_reply_due => {}
-            StoreChange::Other if is_lost_in_restart || (is_recent && explains_it) => self.update_last_frame(),
+            StoreChange::Other if is_lost_in_restart || (is_recent && last_frame_shows_cause) => {
+                self.update_last_frame()
+            }
             StoreChange::Other => self.begin_frame(FrameChange::StoreChanged, None, None),
         }
     }
@@ -331,7 +333,7 @@ impl FilmBuilder {
         let last = self.last();
         let holder = last.store.holder().and_then(|holder| last.replica(&holder.replica));
         let Some(holder) = holder.filter(|holder| holder.health != Health::Up) else { return };
-        if !is_lease_over(last) && self.current.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
+        if !is_lease_over(last) && self.current.time_ms.saturating_sub(last.time_ms) > MIN_COUNTDOWN_MS {
             self.film.frames.push(Frame {
                 time_ms: last.time_ms.midpoint(self.current.time_ms),
                 change: FrameChange::TimePasses,
@@ -343,7 +345,7 @@ impl FilmBuilder {
         }
     }
 
-    fn is_last_recent(&self) -> bool {
+    fn is_last_frame_recent(&self) -> bool {
         self.current.time_ms.abs_diff(self.last().time_ms) <= MAX_LAG_US / 1000
     }
 
@@ -420,6 +422,15 @@ impl FilmBuilder {
             self.current.replicas.len() - 1
         });
         &mut self.current.replicas[index]
+    }
+}
+
+/// The last frame explains the ending by the results beside the lines, which a learner's script would cover.
+fn hide_finished_scripts(frames: &mut [Frame]) {
+    for replica in frames.last_mut().into_iter().flat_map(|last| &mut last.replicas) {
+        if replica.state().is_final() {
+            replica.script = None;
+        }
     }
 }
 

@@ -28,15 +28,16 @@ impl FilmBuilder {
                 let id = (name.to_owned(), *endpoint, *connection, *nth);
                 let is_stuck = *is_held && blocks(&self.current.faults, name, *endpoint, *direction);
                 match direction {
-                    Direction::Request => self.request(id, short_text::traffic(text), is_stuck),
-                    Direction::Reply => self.reply(&id, short_text::traffic_reply(text), is_stuck),
+                    Direction::Request => self.handle_store_request(id, short_text::traffic(text), is_stuck),
+                    Direction::Reply => self.handle_store_reply(&id, short_text::traffic_reply(text), is_stuck),
                 }
             }
             (Kind::Application { note: Note::Output { text } }, Source::Replica { .. }) => {
-                let entry = self.entry(JournalEntryKind::Line, short_text::clipped(text, short_text::ENTRY_CHARS));
+                let entry =
+                    self.journal_entry(JournalEntryKind::Line, short_text::clipped(text, short_text::ENTRY_CHARS));
                 self.replica(name).journal.output.push(entry, MAX_APPLICATION_ENTRIES);
             }
-            (Kind::Application { note }, _) => self.handle_note(note),
+            (Kind::Application { note }, _) => self.handle_application_note(note),
             (Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }, _)
                 if Loss::parse(line).is_some() =>
             {
@@ -64,13 +65,15 @@ impl FilmBuilder {
     fn handle_job_event(&mut self, id: &AttemptId, kind: &Kind) {
         let name = &id.replica;
         let Some(tick) = self.tick_of_attempt(id) else { return };
-        let mut of_process =
-            self.attempts.iter().filter(|(of, _)| of.replica == *name && of.incarnation == id.incarnation);
-        let is_inside = of_process.any(|(_, attempt)| attempt.is_inside());
+        let mut process_attempts = self
+            .attempts
+            .iter()
+            .filter(|(other_id, _)| other_id.replica == *name && other_id.incarnation == id.incarnation);
+        let has_running_job = process_attempts.any(|(_, attempt)| attempt.is_inside());
         let is_retry = self.is_retry(id);
         let replica = self.replica(name);
         replica.tick = Some(tick);
-        replica.is_running = is_inside && replica.is_alive();
+        replica.is_running = has_running_job && replica.is_alive();
         match kind {
             Kind::Entered { .. } => {
                 replica.is_retry = is_retry;
@@ -82,7 +85,7 @@ impl FilmBuilder {
                 );
                 self.begin_frame(FrameChange::Starts, Some(name), None);
             }
-            Kind::EffectSent { .. } => self.pay(name, None),
+            Kind::EffectSent { .. } => self.handle_payment_sent(name, None),
             Kind::Finished { outcome, .. } if replica.is_alive() => {
                 replica.path.extend(outcome.state());
                 match self.has_just_got_reply(name) {
@@ -101,7 +104,7 @@ impl FilmBuilder {
     }
 
     pub(super) fn note_interruption(&mut self, name: &str, kind: JournalEntryKind, text: &str) {
-        let entry = self.entry(kind, text.to_owned());
+        let entry = self.journal_entry(kind, text.to_owned());
         match self.film.config.workload {
             WorkloadKind::Jobs => {}
             WorkloadKind::Application => self.replica(name).journal.job.push(entry, MAX_APPLICATION_ENTRIES),
@@ -117,7 +120,7 @@ impl FilmBuilder {
         }
     }
 
-    pub(super) fn call(&mut self, Call { replica, request, lock, .. }: &Call) {
+    pub(super) fn begin_call(&mut self, Call { replica, request, lock, .. }: &Call) {
         let lock = lock.as_ref().unwrap_or(&self.default_lock);
         let other_lock = (lock != self.focus.job()).then(|| lock.clone());
         let arguments = match *request {
@@ -153,16 +156,17 @@ impl FilmBuilder {
         self.begin_frame(FrameChange::Returns(command, answer), Some(name), None);
     }
 
-    /// A command that a call repeats while it waits is counted, and not listed again.
-    fn request(&mut self, id: RequestId, text: String, is_stuck: bool) {
+    /// Adds a request to its replica's journal. A command that a call repeats while it waits is counted, and not listed
+    /// again.
+    fn handle_store_request(&mut self, id: RequestId, text: String, is_stuck: bool) {
         let name = &id.0;
-        let may_fold = self.film.config.workload == WorkloadKind::Calls && !is_stuck;
+        let may_count_repeats = self.film.config.workload == WorkloadKind::Calls && !is_stuck;
         let entries = self.replica(name).journal.traffic.entries.iter_mut().rev();
-        let mut of_call = entries.take_while(|entry| may_fold && entry.kind == JournalEntryKind::Line);
-        if let Some(same) = of_call.find(|entry| entry.text == text) {
-            same.times += 1;
-            let seq = same.seq;
-            self.requests.insert(id, seq);
+        let mut call_entries = entries.take_while(|entry| may_count_repeats && entry.kind == JournalEntryKind::Line);
+        if let Some(repeated_entry) = call_entries.find(|entry| entry.text == text) {
+            repeated_entry.times += 1;
+            let seq = repeated_entry.seq;
+            self.unanswered_requests.insert(id, seq);
             return;
         }
         if is_stuck {
@@ -173,13 +177,14 @@ impl FilmBuilder {
             self.in_flight.add_stuck(WireMessage::request(name, id.1, short_text::two_lines(&text)));
             self.begin_or_merge_frame(FrameChange::TrafficStuck, name, None);
         }
-        self.requests.insert(id, self.current.seq);
+        self.unanswered_requests.insert(id, self.current.seq);
     }
 
-    /// An application talks to its store all the time, so only the replies to a lock's calls get frames.
-    fn reply(&mut self, id: &RequestId, text: String, is_stuck: bool) {
+    /// Adds a reply to the journal entry of its request. An application talks to its store all the time, so only the
+    /// replies to a lock's calls get frames.
+    fn handle_store_reply(&mut self, id: &RequestId, text: String, is_stuck: bool) {
         let name = &id.0;
-        let Some(seq) = self.requests.remove(id) else { return };
+        let Some(seq) = self.unanswered_requests.remove(id) else { return };
         let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.seq == seq) else { return };
         let is_new = entry.result.replace(text.clone()).is_none_or(|before| before != text);
         let message =
@@ -194,18 +199,19 @@ impl FilmBuilder {
     }
 
     pub(super) fn note_job(&mut self, name: &str, text: String, result: Option<&str>) {
-        let entry = JournalEntry { result: result.map(str::to_owned), ..self.entry(JournalEntryKind::Line, text) };
+        let entry =
+            JournalEntry { result: result.map(str::to_owned), ..self.journal_entry(JournalEntryKind::Line, text) };
         self.replica(name).journal.job.push(entry, MAX_APPLICATION_ENTRIES);
     }
 
     fn note_traffic(&mut self, name: &str, kind: JournalEntryKind, text: String) {
         let max_entries =
             if self.film.config.workload == WorkloadKind::Calls { MAX_CALL_ENTRIES } else { MAX_APPLICATION_ENTRIES };
-        let entry = self.entry(kind, text);
+        let entry = self.journal_entry(kind, text);
         self.replica(name).journal.traffic.push(entry, max_entries);
     }
 
-    fn entry(&self, kind: JournalEntryKind, text: String) -> JournalEntry {
+    fn journal_entry(&self, kind: JournalEntryKind, text: String) -> JournalEntry {
         JournalEntry { seq: self.current.seq, time_ms: self.current.time_ms, kind, text, result: None, times: 1 }
     }
 }

@@ -12,13 +12,14 @@ use crate::{
 };
 
 /// Two readings of one expiry differ by less than this.
-const SAME_EXPIRY_MS: i64 = 1000;
+const EXPIRY_TOLERANCE_MS: i64 = 1000;
 
 impl CaptionContext<'_> {
-    pub(super) fn sent(&self, verb: MessageVerb) -> String {
+    pub(super) fn sent_caption(&self, verb: MessageVerb) -> String {
         let CaptionContext { name, store, frame, .. } = self;
-        let stuck = frame.messages.iter().filter(|message| message.is_stuck && message.reply.is_none());
-        let stuck = stuck.filter(|message| message.replica == *name).count();
+        let is_stuck_request =
+            |message: &&crate::WireMessage| message.is_stuck && message.reply.is_none() && message.replica == *name;
+        let stuck_requests = frame.messages.iter().filter(is_stuck_request).count();
         match verb {
             MessageVerb::Look if frame.who.len() > 1 && self.is_claim() => {
                 format!("{} read the row of this tick.", join_names(&frame.who))
@@ -35,16 +36,16 @@ impl CaptionContext<'_> {
             MessageVerb::Acquire if self.is_claim() => {
                 format!("{name} tries to claim the tick, unless the version has changed.")
             }
-            MessageVerb::Acquire if self.is_quorum() && stuck > 0 => {
+            MessageVerb::Acquire if self.is_quorum() && stuck_requests > 0 => {
                 format!(
                     "{name} asks all five nodes, but the network holds back {} of the requests.",
-                    number_in_words(stuck)
+                    number_in_words(stuck_requests)
                 )
             }
             MessageVerb::Acquire if self.is_quorum() => {
                 format!("{name} asks all five nodes for the lock, and needs three.")
             }
-            MessageVerb::Acquire if stuck > 0 => {
+            MessageVerb::Acquire if stuck_requests > 0 => {
                 format!("{name} asks for the lock, but the request gets stuck in the network.")
             }
             MessageVerb::Acquire if self.config.has_line(Anchor::Look) && self.config.store != StoreKind::Holder => {
@@ -60,7 +61,7 @@ impl CaptionContext<'_> {
                 {
                     format!("{name} sends the payment, with the tick’s time as its idempotency key.")
                 }
-                None if self.is_paid() => {
+                None if self.is_tick_paid() => {
                     format!("{name} sends its own payment for the same tick.")
                 }
                 None => format!("{name} sends the payment."),
@@ -75,14 +76,14 @@ impl CaptionContext<'_> {
         }
     }
 
-    pub(super) fn replied(&self, verb: MessageVerb, answer: MessageAnswer) -> String {
+    pub(super) fn reply_caption(&self, verb: MessageVerb, answer: MessageAnswer) -> String {
         let CaptionContext { name, store, frame, .. } = self;
         let claim = frame.store.claims.last().filter(|_| self.is_claim());
         match (verb, answer, claim) {
             (MessageVerb::Pay, ..) => {
-                frame.bank.payments.last().map(|payment| self.bank_decision(payment)).unwrap_or_default()
+                frame.bank.payments.last().map(|payment| self.bank_decision_caption(payment)).unwrap_or_default()
             }
-            (MessageVerb::Acquire, ..) if self.is_quorum() => self.votes(),
+            (MessageVerb::Acquire, ..) if self.is_quorum() => self.quorum_votes_caption(),
             (MessageVerb::Auxiliary(command), MessageAnswer::Error, _) => {
                 format!("{name} tries to {}, and gets an error.", describe_command(command).0)
             }
@@ -94,9 +95,9 @@ impl CaptionContext<'_> {
                 _,
             ) => format!("{name} tries to {}, but {store} says no.", describe_command(command).0),
             (MessageVerb::Auxiliary(CommandName::Renew), ..) if self.replica.script.is_some() => {
-                self.renewed_by_script()
+                self.script_renewal_caption()
             }
-            (MessageVerb::Auxiliary(command), ..) if frame.running() > self.before.running() => {
+            (MessageVerb::Auxiliary(command), ..) if frame.running() > self.previous_frame.running() => {
                 format!("{name} {}, and starts the job.", describe_command(command).1)
             }
             (MessageVerb::Auxiliary(command), ..) => format!("{name} {}.", describe_command(command).1),
@@ -104,7 +105,7 @@ impl CaptionContext<'_> {
             (MessageVerb::Look, _, Some(claim)) => {
                 format!("{name} reads that the tick is “{}”, at version {}.", claim.state().name(), claim.version)
             }
-            (MessageVerb::Look, ..) if self.replica.has_grant => self.acquired(answer),
+            (MessageVerb::Look, ..) if self.replica.has_grant => self.acquire_reply_caption(answer),
             (MessageVerb::Look, MessageAnswer::No, _) if self.config.store != StoreKind::Holder => {
                 format!("There is no key, so {name} concludes that the lock is free.")
             }
@@ -121,7 +122,7 @@ impl CaptionContext<'_> {
             (MessageVerb::Acquire | MessageVerb::Rescue, _, Some(claim)) => {
                 format!("The update goes through, so the tick is {name}’s and the version is now {}.", claim.version)
             }
-            (MessageVerb::Acquire | MessageVerb::Rescue, ..) => self.acquired(answer),
+            (MessageVerb::Acquire | MessageVerb::Rescue, ..) => self.acquire_reply_caption(answer),
             (MessageVerb::MarkSending, MessageAnswer::Yes, _) => {
                 "The row now says “sending”, whatever happens next.".into()
             }
@@ -139,30 +140,30 @@ impl CaptionContext<'_> {
             (MessageVerb::Release, ..) if self.config.store == StoreKind::Hidden => {
                 format!("{name}’s release returns.")
             }
-            (MessageVerb::Release, ..) => self.released(answer),
+            (MessageVerb::Release, ..) => self.release_reply_caption(answer),
         }
     }
 
-    /// A learner's script may say yes, whatever it has done.
-    fn renewed_by_script(&self) -> String {
-        let CaptionContext { name, frame, before, .. } = self;
-        let Some(old) = before.store.holder().filter(|holder| holder.replica == *name) else {
+    /// The caption of a renewal by a learner's script, which may say yes whatever it has done to the key.
+    fn script_renewal_caption(&self) -> String {
+        let CaptionContext { name, frame, previous_frame, .. } = self;
+        let Some(previous_holder) = previous_frame.store.holder().filter(|holder| holder.replica == *name) else {
             return format!("The lock was no longer {name}’s, but your script tells {name} that it is renewed.");
         };
-        match (old.until_ms, frame.store.holder().map(|holder| holder.until_ms)) {
+        match (previous_holder.until_ms, frame.store.holder().map(|holder| holder.until_ms)) {
             (_, None) => format!("Your script tells {name} yes, but {name}’s key is gone."),
             (_, Some(None)) => format!("Your script tells {name} yes, but the key has no expiry."),
-            (Some(old_ms), Some(Some(new_ms))) if new_ms.saturating_sub(old_ms) < SAME_EXPIRY_MS => {
+            (Some(old_ms), Some(Some(new_ms))) if new_ms.saturating_sub(old_ms) < EXPIRY_TOLERANCE_MS => {
                 format!("Your script tells {name} yes, but the key lasts no longer than before.")
             }
             _ => format!("{name} renews its lease."),
         }
     }
 
-    fn acquired(&self, answer: MessageAnswer) -> String {
+    fn acquire_reply_caption(&self, answer: MessageAnswer) -> String {
         let CaptionContext { name, store, frame, .. } = self;
         let is_leased = frame.store.holder().is_some_and(|holder| holder.until_ms.is_some());
-        let start = if self.replica.is_running { ", and starts the job" } else { "" };
+        let job_start_clause = if self.replica.is_running { ", and starts the job" } else { "" };
         match (&frame.store.overwritten, is_leased) {
             _ if self.replica.wait == LockWait::Waiting => {
                 format!(
@@ -179,7 +180,7 @@ impl CaptionContext<'_> {
             }
             _ if !self.replica.has_grant => format!("{store} has answered, but {name} does not have the lock yet."),
             _ if self.replica.script.is_some() && self.other_holder().is_some() => {
-                format!("The lock is taken, but your script says yes, so {name} gets it too{start}.")
+                format!("The lock is taken, but your script says yes, so {name} gets it too{job_start_clause}.")
             }
             (Some(old), _) if frame.store.is_held_by(name) && self.config.store == StoreKind::PlainKey => {
                 format!(
@@ -190,40 +191,41 @@ impl CaptionContext<'_> {
             _ if self.config.store == StoreKind::PlainKey => {
                 format!("{name}’s owner token is in the Redis key now, so {name} believes that it may start the job.")
             }
-            _ if frame.running() > 1 && self.before.store.state() == LockState::Free => {
+            _ if frame.running() > 1 && self.previous_frame.store.state() == LockState::Free => {
                 format!("The lock looks free, so {name} gets it and starts, although the job is already running.")
             }
             _ if self.config.is_fenced() && self.replica.fencing_token.is_some() => {
                 format!(
-                    "{name} gets the lock with fencing token {}{start}.",
+                    "{name} gets the lock with fencing token {}{job_start_clause}.",
                     self.replica.fencing_token.unwrap_or_default()
                 )
             }
-            _ if self.before.store.state() == LockState::Expired => {
-                format!("The old lease is over, so {name} gets a new one{start}.")
+            _ if self.previous_frame.store.state() == LockState::Expired => {
+                format!("The old lease is over, so {name} gets a new one{job_start_clause}.")
             }
             _ if self.replica.wait == LockWait::Ended => format!("{name} has kept asking, and now it gets the lock."),
-            (_, true) => format!("{name} gets the lock, with a time limit{start}."),
-            _ => format!("{name} gets the lock{start}."),
+            (_, true) => format!("{name} gets the lock, with a time limit{job_start_clause}."),
+            _ => format!("{name} gets the lock{job_start_clause}."),
         }
     }
 
-    fn votes(&self) -> String {
+    fn quorum_votes_caption(&self) -> String {
         let CaptionContext { name, frame, .. } = self;
-        let start = if self.replica.is_running { "and starts the job" } else { "so it holds the lock" };
+        let consequence = if self.replica.is_running { "and starts the job" } else { "so it holds the lock" };
         // The lab may read a node only after that node has answered.
-        let grants = frame.messages.iter().filter(|one| one.replica == *name && one.reply.as_deref() == Some("OK"));
+        let grants =
+            frame.messages.iter().filter(|message| message.replica == *name && message.reply.as_deref() == Some("OK"));
         let votes = number_in_words(frame.store.votes(name).max(grants.count()));
         match (1..).zip(&frame.store.nodes).find(|(_, node)| node.has_voted_twice) {
             Some((node, _)) if self.replica.has_grant => {
                 format!("Node {node} says OK a second time, so now two replicas each count a majority.")
             }
-            _ if self.replica.has_grant => format!("{name} has {votes} of the five nodes, {start}."),
+            _ if self.replica.has_grant => format!("{name} has {votes} of the five nodes, {consequence}."),
             _ => format!("{name} has its key on {votes} of the five nodes."),
         }
     }
 
-    fn released(&self, answer: MessageAnswer) -> String {
+    fn release_reply_caption(&self, answer: MessageAnswer) -> String {
         let CaptionContext { name, frame, .. } = self;
         let has_key_left = frame.store.nodes.iter().any(|node| node.holder.is_some());
         match (self.other_holder(), frame.store.holder()) {
@@ -238,7 +240,7 @@ impl CaptionContext<'_> {
             _ if self.is_quorum() && !self.replica.has_grant => {
                 format!("{name} has handed its nodes back, and skips this tick.")
             }
-            (_, None) if !self.replica.has_grant && self.before.store.is_held_by(name) => {
+            (_, None) if !self.replica.has_grant && self.previous_frame.store.is_held_by(name) => {
                 format!("{name} releases just in case, and frees a lock that it never knew it had.")
             }
             _ if !self.replica.has_grant && answer == MessageAnswer::No && !self.was_holder() => {
@@ -258,7 +260,7 @@ impl CaptionContext<'_> {
             }
             (_, Some(_)) | (Some(_), None) => format!("{} has answered {name}’s release.", self.store),
             _ if self.is_quorum() && has_key_left => format!("{name} deletes its own keys wherever it can reach them."),
-            _ if !self.before.store.is_held_by(name)
+            _ if !self.previous_frame.store.is_held_by(name)
                 && answer == MessageAnswer::No
                 && self.config.store != StoreKind::Holder =>
             {
@@ -280,12 +282,12 @@ impl CaptionContext<'_> {
 
     /// Whether the store has had this replica as its holder, even if the replica never heard so.
     fn was_holder(&self) -> bool {
-        let store = &self.before.store;
+        let store = &self.previous_frame.store;
         let has_expired = store.expired.as_ref().is_some_and(|(owner, _)| owner == self.name);
         has_expired || store.last_holder.iter().chain(&store.deleted).any(|holder| holder.replica == self.name)
     }
 
-    fn bank_decision(&self, payment: &PaymentSnapshot) -> String {
+    fn bank_decision_caption(&self, payment: &PaymentSnapshot) -> String {
         let name = self.name;
         let token = payment.fencing_token.unwrap_or_default();
         match payment.nth {
@@ -311,7 +313,7 @@ impl CaptionContext<'_> {
         }
     }
 
-    pub(super) fn timed_out(&self, verb: MessageVerb) -> String {
+    pub(super) fn timeout_caption(&self, verb: MessageVerb) -> String {
         let name = self.name;
         match verb {
             MessageVerb::Acquire if self.is_quorum() && self.replica.has_grant => {

@@ -12,16 +12,17 @@ use crate::short_text::exact_span;
 use crate::{StoreKind, WorkloadKind, endpoint_title};
 
 impl CaptionContext<'_> {
-    pub(super) fn fault_begins(&self, fault: &Fault) -> String {
+    /// The caption of the frame in which a fault begins.
+    pub(super) fn fault_start_caption(&self, fault: &Fault) -> String {
         let name = self.name;
-        let (near, far) = self.link_ends();
+        let (near_end, far_end) = self.link_ends();
         capitalized(&match fault {
-            Fault::Pause { process: ProcessName::Replica(_) } => self.paused(),
+            Fault::Pause { process: ProcessName::Replica(_) } => self.pause_caption(),
             Fault::Kill { process: ProcessName::Replica(_) } if self.replica.is_draining => {
                 format!("{name} cannot finish within the grace period, so the deployment kills it.")
             }
             Fault::Kill { process: ProcessName::Replica(_) } | Fault::Restart { process: ProcessName::Replica(_) } => {
-                self.crashed()
+                self.crash_caption()
             }
             Fault::Pause { process: ProcessName::Store(store) } => {
                 format!("{} freezes, and answers nobody.", self.title(*store))
@@ -33,27 +34,27 @@ impl CaptionContext<'_> {
             Fault::Restart { process: ProcessName::Store(store) } => {
                 format!("{} restarts, which ends all its connections.", self.title(*store))
             }
-            Fault::Cut { .. } => format!("The network cuts {near} off from {far}, and neither side is told."),
+            Fault::Cut { .. } => format!("The network cuts {near_end} off from {far_end}, and neither side is told."),
             Fault::Delay { ms, jitter_ms: 0, .. } => {
-                format!("Messages between {near} and {far} now take {} longer.", exact_span(*ms))
+                format!("Messages between {near_end} and {far_end} now take {} longer.", exact_span(*ms))
             }
             Fault::Delay { ms, jitter_ms, .. } => {
                 format!(
-                    "Messages between {near} and {far} now take up to {} longer.",
+                    "Messages between {near_end} and {far_end} now take up to {} longer.",
                     exact_span(ms.saturating_add(*jitter_ms))
                 )
             }
             Fault::Hold { endpoint, .. } if endpoint.primary().is_some() => {
-                format!("Messages between {near} and {far} start to get stuck.")
+                format!("Messages between {near_end} and {far_end} start to get stuck.")
             }
             Fault::Hold { direction: Direction::Request, .. } => {
-                format!("Requests from {near} to {far} are about to get stuck.")
+                format!("Requests from {near_end} to {far_end} are about to get stuck.")
             }
             Fault::Hold { direction: Direction::Reply, .. } => {
-                format!("Replies from {far} to {near} are about to get stuck.")
+                format!("Replies from {far_end} to {near_end} are about to get stuck.")
             }
-            Fault::LoseReply { .. } => format!("The next reply from {far} to {near} will get lost."),
-            Fault::ErrorReply { error, .. } => format!("{near}’s request to {far} fails with {error}."),
+            Fault::LoseReply { .. } => format!("The next reply from {far_end} to {near_end} will get lost."),
+            Fault::ErrorReply { error, .. } => format!("{near_end}’s request to {far_end} fails with {error}."),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
                 format!("{name}’s clock is now {} {side}.", exact_span(shift_ms.unsigned_abs()))
@@ -64,8 +65,9 @@ impl CaptionContext<'_> {
                 format!("The clock of {} jumps {jump} {side}, so its keys expire {when}.", self.title(*node))
             }
             Fault::Failover { node } => {
-                let lags = self.before.faults.iter().filter_map(link_of).any(|(_, to)| to.primary() == Some(*node));
-                let risk = if lags { ", which may not have seen the latest writes" } else { "" };
+                let is_standby_lagging =
+                    self.previous_frame.faults.iter().filter_map(link_of).any(|(_, to)| to.primary() == Some(*node));
+                let risk = if is_standby_lagging { ", which may not have seen the latest writes" } else { "" };
                 format!("{} fails over to its standby{risk}.", self.title(*node))
             }
             Fault::Terminate { .. } => {
@@ -74,8 +76,8 @@ impl CaptionContext<'_> {
         })
     }
 
-    pub(super) fn fault_ends(&self, fault: &Fault) -> String {
-        let (near, far) = self.link_ends();
+    pub(super) fn fault_end_caption(&self, fault: &Fault) -> String {
+        let (near_end, far_end) = self.link_ends();
         capitalized(&match fault {
             Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(_)) } if self.is_quorum() => {
                 format!("{} is back, but empty.", self.title(*store))
@@ -85,17 +87,19 @@ impl CaptionContext<'_> {
                 ProcessName::Replica(name) => format!("{name} is back."),
             },
             Fault::Hold { direction, .. } => {
-                let what = if *direction == Direction::Reply { "replies" } else { "requests" };
-                format!("The network no longer holds back {what} between {near} and {far}.")
+                let message_kind = if *direction == Direction::Reply { "replies" } else { "requests" };
+                format!("The network no longer holds back {message_kind} between {near_end} and {far_end}.")
             }
-            Fault::Delay { .. } => format!("The delay between {near} and {far} ends."),
+            Fault::Delay { .. } => format!("The delay between {near_end} and {far_end} ends."),
             Fault::Cut { .. } => {
-                format!("The network between {near} and {far} works again.")
+                format!("The network between {near_end} and {far_end} works again.")
             }
-            Fault::LoseReply { .. } => format!("The reply from {far} never reaches {near}."),
+            Fault::LoseReply { .. } => format!("The reply from {far_end} never reaches {near_end}."),
             Fault::Clock { replica, .. } => format!("{replica}’s clock is right again."),
             Fault::Failover { node } => format!("The standby has taken over{}.", self.lock_status_in(*node)),
-            Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => self.fault_begins(fault),
+            Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => {
+                self.fault_start_caption(fault)
+            }
         })
     }
 
@@ -114,23 +118,25 @@ impl CaptionContext<'_> {
 
     /// Names both ends of the links that the frame's faults are on.
     fn link_ends(&self) -> (String, String) {
-        let mut ends: Vec<Endpoint> = self.frame.changed_faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
-        ends.sort();
-        ends.dedup();
-        if let Some(primary) = ends.first().and_then(|end| end.primary()) {
+        let mut endpoints: Vec<Endpoint> =
+            self.frame.changed_faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
+        endpoints.sort();
+        endpoints.dedup();
+        if let Some(primary) = endpoints.first().and_then(|end| end.primary()) {
             return (self.title(primary), "its standby".to_owned());
         }
         // An application is also cut off from the stores that it does not use.
-        if self.config.workload == WorkloadKind::Application && ends.iter().any(|end| self.config.stores.contains(end))
+        if self.config.workload == WorkloadKind::Application
+            && endpoints.iter().any(|end| self.config.stores.contains(end))
         {
-            ends.retain(|end| self.config.stores.contains(end));
+            endpoints.retain(|end| self.config.stores.contains(end));
         }
-        let nodes = ends.iter().filter(|end| matches!(end, Endpoint::Redis(_))).count();
-        let title = |end: &Endpoint| match nodes == usize::from(Endpoint::REDIS_NODES) {
+        let redis_node_count = endpoints.iter().filter(|end| matches!(end, Endpoint::Redis(_))).count();
+        let title = |end: &Endpoint| match redis_node_count == usize::from(Endpoint::REDIS_NODES) {
             true => endpoint_title(*end).to_owned(),
             false => self.title(*end),
         };
-        let mut titles: Vec<String> = ends.iter().map(title).collect();
+        let mut titles: Vec<String> = endpoints.iter().map(title).collect();
         titles.dedup();
         (join_names(&self.frame.who), join_names(&titles))
     }
@@ -146,7 +152,7 @@ impl CaptionContext<'_> {
         }
     }
 
-    fn paused(&self) -> String {
+    fn pause_caption(&self) -> String {
         let name = self.name;
         match self.replica.marker {
             _ if self.config.workload != WorkloadKind::Jobs || self.replica.state() == TaskState::Skipped => {
@@ -166,10 +172,13 @@ impl CaptionContext<'_> {
         }
     }
 
-    fn crashed(&self) -> String {
+    fn crash_caption(&self) -> String {
         let name = self.name;
-        let has_paid =
-            self.frame.bank.accepted().any(|paid| paid.replica == name && Some(paid.tick) == self.replica.tick);
+        let has_paid = self
+            .frame
+            .bank
+            .accepted()
+            .any(|payment| payment.replica == name && Some(payment.tick) == self.replica.tick);
         match self.replica.marker {
             _ if self.replica.state() == TaskState::Executed => {
                 format!("{name} crashes, with its job already behind it.")

@@ -30,31 +30,33 @@ enum ReplicaAction {
     Skips,
 }
 
-/// `frame` stands for the frames of `group`.
-pub(crate) fn of(config: &StageConfig, before: &Frame, group: &[Frame], frame: &Frame) -> String {
-    let absent = ReplicaSnapshot::default();
+/// The caption of `frame`, into which the frames of `group` have been merged.
+pub(crate) fn of(config: &StageConfig, previous_frame: &Frame, group: &[Frame], frame: &Frame) -> String {
+    let new_replica = ReplicaSnapshot::default();
     let mut replicas_by_action: BTreeMap<(ReplicaAction, bool), Vec<String>> = BTreeMap::new();
     for replica in frame.replicas.iter().filter(|replica| frame.who.contains(&replica.name)) {
-        let old = before.replica(&replica.name).unwrap_or(&absent);
-        let action = action_at_bank(before, frame, &replica.name).unwrap_or_else(|| action_of(old, replica, group));
+        let previous = previous_frame.replica(&replica.name).unwrap_or(&new_replica);
+        let action =
+            action_at_bank(previous_frame, frame, &replica.name).unwrap_or_else(|| action_of(previous, replica, group));
         replicas_by_action
-            .entry((action, replica.is_retry && replica.tries > old.tries))
+            .entry((action, replica.is_retry && replica.tries > previous.tries))
             .or_default()
             .push(replica.name.clone());
     }
     let sentence = |((action, is_retry), names): ((ReplicaAction, bool), Vec<String>)| {
         let count = names.len();
         let subject = if count == frame.replicas.len() { format!("All {count} replicas") } else { join_names(&names) };
-        let form = usize::from(count > 1);
-        let retry = if is_retry { ["retries, and ", "retry, and "][form] } else { "" };
-        let result = if action == ReplicaAction::Pays { repeats(frame) } else { String::new() };
-        format!("{subject} {retry}{}{result}.", words(action, config.store)[form])
+        let plural_index = usize::from(count > 1);
+        let retry = if is_retry { ["retries, and ", "retry, and "][plural_index] } else { "" };
+        let result = if action == ReplicaAction::Pays { repeated_payment_clause(frame) } else { String::new() };
+        format!("{subject} {retry}{}{result}.", verb_phrases(action, config.store)[plural_index])
     };
     replicas_by_action.into_iter().map(sentence).collect::<Vec<_>>().join(" ")
 }
 
 fn action_at_bank(before: &Frame, frame: &Frame, name: &str) -> Option<ReplicaAction> {
-    let payment = frame.bank.payments.iter().skip(before.bank.payments.len()).find(|one| one.replica == name)?;
+    let payment =
+        frame.bank.payments.iter().skip(before.bank.payments.len()).find(|payment| payment.replica == name)?;
     Some(match payment.nth {
         Ok(_) => ReplicaAction::Pays,
         Err(BankRefusal::Repeat) => ReplicaAction::IsIgnored,
@@ -62,10 +64,10 @@ fn action_at_bank(before: &Frame, frame: &Frame, name: &str) -> Option<ReplicaAc
     })
 }
 
-fn action_of(old: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) -> ReplicaAction {
+fn action_of(previous: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) -> ReplicaAction {
     let changes: Vec<FrameChange> =
-        group.iter().filter(|one| one.who.contains(&replica.name)).map(|one| one.change).collect();
-    let is_new_grant = replica.has_grant && (!old.has_grant || replica.tries > old.tries);
+        group.iter().filter(|frame| frame.who.contains(&replica.name)).map(|frame| frame.change).collect();
+    let is_new_grant = replica.has_grant && (!previous.has_grant || replica.tries > previous.tries);
     match replica.state() {
         TaskState::Executed => ReplicaAction::Finishes,
         _ if changes.contains(&FrameChange::GivesUp) => ReplicaAction::GivesUp,
@@ -75,21 +77,24 @@ fn action_of(old: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) 
         TaskState::Skipped => ReplicaAction::Skips,
         TaskState::Lost | TaskState::Failed => ReplicaAction::Fails,
         _ if changes.contains(&FrameChange::Sent(MessageVerb::Pay)) => ReplicaAction::SendsPayment,
-        _ if old.is_running && replica.is_running && changes.contains(&FrameChange::Sent(MessageVerb::MarkSending)) => {
+        _ if previous.is_running
+            && replica.is_running
+            && changes.contains(&FrameChange::Sent(MessageVerb::MarkSending)) =>
+        {
             ReplicaAction::MarksSending
         }
         _ if replica.is_running => ReplicaAction::Works,
         _ if replica.has_grant || replica.path.contains(&TaskState::Running) => ReplicaAction::Leaves,
         _ if changes.contains(&FrameChange::Sent(MessageVerb::Release)) => ReplicaAction::CleansUp,
-        _ if old.cleans_up && replica.tries == old.tries => ReplicaAction::CleansUp,
+        _ if previous.cleans_up && replica.tries == previous.tries => ReplicaAction::CleansUp,
         _ if changes == [FrameChange::Due] => ReplicaAction::Wakes,
-        _ if replica.next.is_some() && old.next.is_none() && !replica.is_retry => ReplicaAction::Prepares,
+        _ if replica.next.is_some() && previous.next.is_none() && !replica.is_retry => ReplicaAction::Prepares,
         _ => ReplicaAction::Asks,
     }
 }
 
-/// What one replica does, and what several do.
-fn words(action: ReplicaAction, store: StoreKind) -> [&'static str; 2] {
+/// The words for an action, in the singular and in the plural.
+fn verb_phrases(action: ReplicaAction, store: StoreKind) -> [&'static str; 2] {
     let is_claim = store == StoreKind::Claim;
     match action {
         ReplicaAction::GivesUp => ["gives up", "give up"],
@@ -120,7 +125,7 @@ fn words(action: ReplicaAction, store: StoreKind) -> [&'static str; 2] {
     }
 }
 
-fn repeats(frame: &Frame) -> String {
+fn repeated_payment_clause(frame: &Frame) -> String {
     let Some(latest) = frame.bank.accepted().last() else { return String::new() };
     match frame.bank.accepted().filter(|payment| payment.tick == latest.tick).count() as u32 {
         1 => String::new(),

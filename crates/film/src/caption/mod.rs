@@ -18,31 +18,34 @@ use crate::{
     StoreKind, WorkloadKind, exact_span, seconds,
 };
 
+/// Everything that the caption of one frame is made from.
 struct CaptionContext<'a> {
     config: &'a StageConfig,
-    before: &'a Frame,
+    previous_frame: &'a Frame,
     frame: &'a Frame,
     /// The replica that the change is about. If there are several, the first.
     replica: &'a ReplicaSnapshot,
+    /// The name of `replica`.
     name: &'a str,
+    /// The name of the store, as a sentence writes it.
     store: &'a str,
 }
 
-pub(crate) fn of(config: &StageConfig, before: &Frame, frame: &Frame) -> String {
+pub(crate) fn of(config: &StageConfig, previous_frame: &Frame, frame: &Frame) -> String {
     let nobody = ReplicaSnapshot::default();
     let replica = frame.who.first().and_then(|name| frame.replica(name)).unwrap_or(&nobody);
     let config = config.of_replica(&replica.name);
     // After a change of the set-up, a command may go to another store than the one on the stage.
     let command = frame.messages.iter().find(|message| message.replica == replica.name && message.to != Endpoint::Bank);
     let store = command.map_or(config.store_name.as_str(), |message| crate::endpoint_title(message.to));
-    let context = CaptionContext { config, before, frame, replica, name: &replica.name, store };
+    let context = CaptionContext { config, previous_frame, frame, replica, name: &replica.name, store };
     context.sentence()
 }
 
 impl CaptionContext<'_> {
     fn sentence(&self) -> String {
         let CaptionContext { name, store, frame, .. } = self;
-        let all = join_names(&frame.who);
+        let replica_names = join_names(&frame.who);
         let is_application = self.config.workload == WorkloadKind::Application;
         let tick = frame.tick_name(self.replica.tick.unwrap_or(frame.ticks.len().saturating_sub(1)));
         match frame.change {
@@ -61,10 +64,10 @@ impl CaptionContext<'_> {
                 "It is one second before the tick, and the timer is set.".into()
             }
             FrameChange::Opening => "It is one second before the tick, and every replica has its own timer set.".into(),
-            FrameChange::Due => self.due(&all),
-            FrameChange::Sent(verb) => self.sent(verb),
-            FrameChange::Replied(verb, answer) => self.replied(verb, answer),
-            FrameChange::TimedOut(verb) => self.timed_out(verb),
+            FrameChange::Due => self.tick_due_caption(&replica_names),
+            FrameChange::Sent(verb) => self.sent_caption(verb),
+            FrameChange::Replied(verb, answer) => self.reply_caption(verb, answer),
+            FrameChange::TimedOut(verb) => self.timeout_caption(verb),
             FrameChange::ReplyStuck(MessageVerb::Pay)
                 if frame.bank.payments.last().is_some_and(|last| last.nth.is_err()) =>
             {
@@ -77,38 +80,43 @@ impl CaptionContext<'_> {
                 format!("{store} gives {name} the lock, but the reply gets stuck on the way back.")
             }
             FrameChange::ReplyStuck(_) => "The command has arrived, but the reply gets stuck on the way back.".into(),
-            FrameChange::ArrivesLate if frame.store.is_held_by(name) && !self.before.store.is_held_by(name) => {
+            FrameChange::ArrivesLate if frame.store.is_held_by(name) && !self.previous_frame.store.is_held_by(name) => {
                 format!("The old request arrives after all, and {store} gives the lock to {name}.")
             }
             FrameChange::ArrivesLate => format!("The request that {name} sent earlier finally arrives."),
-            FrameChange::Starts if frame.who.len() > 1 => format!("{all} start adding up the same invoices."),
+            FrameChange::Starts if frame.who.len() > 1 => format!("{replica_names} start adding up the same invoices."),
             FrameChange::Starts if self.config.has_line(Anchor::ReadMark) => {
                 format!("This tick has no done mark, so {name} starts adding up the invoices.")
             }
-            FrameChange::Starts if self.replica.wait == LockWait::Ended && self.is_paid() => {
+            FrameChange::Starts if self.replica.wait == LockWait::Ended && self.is_tick_paid() => {
                 format!("The lock doesn’t say that this tick is already paid, so {name} starts the job.")
             }
             FrameChange::Starts => format!("{name} starts adding up the invoices."),
             FrameChange::WorkDone => format!("{name} has added up the invoices, and is about to check its lease."),
-            FrameChange::Checked => self.checked(),
-            FrameChange::GivesUp => self.gives_up(),
+            FrameChange::Checked => self.check_caption(),
+            FrameChange::GivesUp => self.give_up_caption(),
             FrameChange::Ends => match lock_left_behind(self.config, frame, self.replica) {
-                Some(remark) => format!("{} {remark}", self.ends()),
-                None => self.ends(),
+                Some(remark) => format!("{} {remark}", self.attempt_end_caption()),
+                None => self.attempt_end_caption(),
             },
             FrameChange::FindsDone => format!("{name} finds the done mark of this tick, so it doesn’t pay again."),
             FrameChange::MarksDone => format!("{name} writes the done mark of this tick."),
             // This one was written when its frames were joined.
             FrameChange::FleetMove => frame.caption.clone(),
             FrameChange::StillBusy => {
-                format!("{all} {} still busy with the job, and cannot start it again.", self.verb_form("is", "are"))
+                format!(
+                    "{replica_names} {} still busy with the job, and cannot start it again.",
+                    self.verb_form("is", "are")
+                )
             }
-            FrameChange::Misses => format!("{all} {} up too late for a tick.", self.verb_form("wakes", "wake")),
+            FrameChange::Misses => {
+                format!("{replica_names} {} up too late for a tick.", self.verb_form("wakes", "wake"))
+            }
             FrameChange::Resumed => format!("{name} wakes up, with no idea that any time has passed."),
             FrameChange::Joined => format!("{name} joins the other replicas."),
-            FrameChange::Drains => format!("A deployment asks {all} to finish up and leave."),
+            FrameChange::Drains => format!("A deployment asks {replica_names} to finish up and leave."),
             FrameChange::Exited => format!("{name} has shut down."),
-            FrameChange::Cancelled => format!("The job on {all} is cancelled."),
+            FrameChange::Cancelled => format!("The job on {replica_names} is cancelled."),
             FrameChange::TimeSkips(ms) => format!("The clock moves on by {}.", exact_span(ms)),
             FrameChange::Restarted => format!("{name} is started again, and remembers nothing."),
             FrameChange::TimePasses if !self.replica.is_alive() => {
@@ -117,15 +125,17 @@ impl CaptionContext<'_> {
             FrameChange::TimePasses => {
                 format!("{name} is frozen, but the clock is not, and its lease keeps running down.")
             }
-            FrameChange::Expired => self.expired(),
-            FrameChange::StoreChanged => self.store_changed(),
+            FrameChange::Expired => self.expiry_caption(),
+            FrameChange::StoreChanged => self.store_change_caption(),
             FrameChange::Paused | FrameChange::Crashed | FrameChange::StoreDown(_) | FrameChange::FaultBegins => {
-                frame.changed_faults.first().map(|fault| self.fault_begins(fault)).unwrap_or_default()
+                frame.changed_faults.first().map(|fault| self.fault_start_caption(fault)).unwrap_or_default()
             }
             FrameChange::StoreBack(_) | FrameChange::FaultEnds => {
-                frame.changed_faults.first().map(|fault| self.fault_ends(fault)).unwrap_or_default()
+                frame.changed_faults.first().map(|fault| self.fault_end_caption(fault)).unwrap_or_default()
             }
-            FrameChange::Dropped => format!("The network works again for {all}, but what was stuck in it is lost."),
+            FrameChange::Dropped => {
+                format!("The network works again for {replica_names}, but what was stuck in it is lost.")
+            }
             FrameChange::ExternalCommand(to) => format!("Somebody else sends a command to {}.", self.title(to)),
             FrameChange::ScriptsLost(node) => format!("The Lua scripts that {} had cached are gone.", self.title(node)),
             FrameChange::SetupChanged => "The set-up changes. A job that has begun keeps its settings.".into(),
@@ -133,8 +143,8 @@ impl CaptionContext<'_> {
                 Some(lock) => format!("{name} calls {call}() for another lock, “{lock}”."),
                 None => format!("{name} calls {call}()."),
             },
-            FrameChange::Returns(call, answer) => self.returns(call, answer),
-            FrameChange::Traffic | FrameChange::TrafficStuck => self.traffic(),
+            FrameChange::Returns(call, answer) => self.call_result_caption(call, answer),
+            FrameChange::Traffic | FrameChange::TrafficStuck => self.traffic_caption(),
             FrameChange::AppFault(fault) => fault.caption(name),
             FrameChange::ReportsLoss => format!("The library tells {name} that its lock is lost."),
             FrameChange::AdapterFailed => format!("{name}’s lock adapter has failed."),
@@ -147,7 +157,7 @@ impl CaptionContext<'_> {
     }
 
     /// Whether the bank has a payment for the replica's tick.
-    fn is_paid(&self) -> bool {
+    fn is_tick_paid(&self) -> bool {
         self.frame.bank.accepted().any(|paid| Some(paid.tick) == self.replica.tick)
     }
 
@@ -161,27 +171,27 @@ impl CaptionContext<'_> {
 
     /// The replica that held the lock before this frame, unless that is the frame's own replica.
     fn other_holder(&self) -> Option<&str> {
-        self.before.store.holder().map(|holder| holder.replica.as_str()).filter(|holder| *holder != self.name)
+        self.previous_frame.store.holder().map(|holder| holder.replica.as_str()).filter(|holder| *holder != self.name)
     }
 
-    fn due(&self, all: &str) -> String {
+    fn tick_due_caption(&self, replica_names: &str) -> String {
         let tick = self.replica.tick.unwrap_or_default();
-        let is_repeat = self.before.replicas.iter().any(|other| other.tick == Some(tick));
+        let is_repeat = self.previous_frame.replicas.iter().any(|other| other.tick == Some(tick));
         match tick {
-            _ if self.replica.is_retry => format!("{all} {} the tick.", self.verb_form("retries", "retry")),
+            _ if self.replica.is_retry => format!("{replica_names} {} the tick.", self.verb_form("retries", "retry")),
             _ if self.replica.is_fired_again => {
-                format!("Somebody sees that the tick is unpaid, and fires it again on {all}.")
+                format!("Somebody sees that the tick is unpaid, and fires it again on {replica_names}.")
             }
             _ if is_repeat && self.frame.replicas.iter().any(|other| other.script.is_some()) => {
-                format!("{all} is late, and only now gets the same tick.")
+                format!("{replica_names} is late, and only now gets the same tick.")
             }
-            _ if is_repeat => format!("Now {all} {} the same tick.", self.verb_form("gets", "get")),
-            0 => format!("It is {}, and the tick fires on {all}.", self.frame.tick_name(0)),
-            _ => format!("The next tick fires on {all}."),
+            _ if is_repeat => format!("Now {replica_names} {} the same tick.", self.verb_form("gets", "get")),
+            0 => format!("It is {}, and the tick fires on {replica_names}.", self.frame.tick_name(0)),
+            _ => format!("The next tick fires on {replica_names}."),
         }
     }
 
-    fn checked(&self) -> String {
+    fn check_caption(&self) -> String {
         let CaptionContext { name, frame, .. } = self;
         let holder = frame.store.holder().filter(|holder| holder.replica == *name);
         match holder.and_then(|holder| holder.left_ms(frame.time_ms)) {
@@ -190,9 +200,9 @@ impl CaptionContext<'_> {
         }
     }
 
-    fn gives_up(&self) -> String {
+    fn give_up_caption(&self) -> String {
         let name = self.name;
-        match self.before.replica(name).and_then(|replica| replica.marker) {
+        match self.previous_frame.replica(name).and_then(|replica| replica.marker) {
             _ if !self.replica.has_lost_lock => format!("{name} aborts its job."),
             Some(Anchor::Pay)
                 if self.frame.store.last_holder.as_ref().is_some_and(|holder| holder.until_ms.is_some()) =>
@@ -212,7 +222,7 @@ impl CaptionContext<'_> {
         }
     }
 
-    fn ends(&self) -> String {
+    fn attempt_end_caption(&self) -> String {
         let name = self.name;
         let is_doubtful = self.frame.store.claims.last().is_some_and(|claim| claim.state() == ClaimState::Doubtful);
         let payment = self.frame.bank.payments.iter().rfind(|payment| payment.replica == name);
@@ -237,7 +247,7 @@ impl CaptionContext<'_> {
         }
     }
 
-    fn expired(&self) -> String {
+    fn expiry_caption(&self) -> String {
         let name = self.name;
         match self.replica.health {
             _ if self.is_claim() => "The claim’s owner has been silent for too long.".into(),
@@ -248,7 +258,7 @@ impl CaptionContext<'_> {
         }
     }
 
-    fn store_changed(&self) -> String {
+    fn store_change_caption(&self) -> String {
         match self.frame.store.holder() {
             Some(holder) if self.is_quorum() => format!(
                 "{}’s key is now on {} of the 5 nodes.",
@@ -257,7 +267,7 @@ impl CaptionContext<'_> {
             ),
             Some(holder) => format!("{} names {} as the holder.", self.store, holder.replica),
             None if self.frame.store.state() == LockState::Held => format!("In {}, the lock is taken.", self.store),
-            None if self.before.store.holder().is_none() => {
+            None if self.previous_frame.store.holder().is_none() => {
                 format!("The data in {} changes, and nobody holds the lock.", self.store)
             }
             None => format!("In {}, nobody holds the lock any more.", self.store),
@@ -268,10 +278,10 @@ impl CaptionContext<'_> {
 /// Says so if a replica has finished without an answer to its release, and the store still has its lock.
 pub(crate) fn lock_left_behind(config: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot) -> Option<String> {
     let ReplicaSnapshot { name, .. } = replica;
-    let has_tried = replica.state().is_final() && replica.sending_line == Some(Anchor::Release);
+    let has_sent_release = replica.state().is_final() && replica.sending_line == Some(Anchor::Release);
     // The last reading of a store that is down says nothing about the present.
     let is_held = frame.store.is_held_by(name) && !config.stores.iter().all(|store| frame.is_down(*store));
-    if !has_tried || !is_held || replica.is_release_confirmed(config.store) {
+    if !has_sent_release || !is_held || replica.is_release_confirmed(config.store) {
         return None;
     }
     let store = &config.store_name;

@@ -6,7 +6,7 @@ use super::CaptionContext;
 use crate::MessageAnswer;
 
 impl CaptionContext<'_> {
-    pub(super) fn returns(&self, call: CommandName, answer: MessageAnswer) -> String {
+    pub(super) fn call_result_caption(&self, call: CommandName, answer: MessageAnswer) -> String {
         let name = self.name;
         let other = self.frame.replicas.iter().find(|other| other.has_grant && other.name != name && other.is_alive());
         let (lock, other) = match &self.replica.journal.other_lock {
@@ -26,7 +26,7 @@ impl CaptionContext<'_> {
         }
     }
 
-    pub(super) fn traffic(&self) -> String {
+    pub(super) fn traffic_caption(&self) -> String {
         let CaptionContext { name, store, frame, .. } = self;
         let Some(message) = frame.messages.iter().find(|message| message.replica == *name) else {
             return format!("{name} talks to {store}.");

@@ -14,8 +14,8 @@ pub const ZOOM: &str = "zoomed in";
 const LANE_GAP: f32 = 2.0;
 /// The height of a row of labels beside a lane.
 const ROW_HEIGHT: f32 = 16.0;
-/// A bar that has just begun is at least this long.
-const STUB: f32 = 6.0;
+/// The width of a bar that has just begun.
+const MIN_BAR_WIDTH: f32 = 6.0;
 
 /// One timeline, or several on one axis.
 #[derive(Clone, Debug, PartialEq)]
@@ -108,16 +108,20 @@ impl TimelineStack {
     pub fn zooms(&self) -> Vec<(std::ops::Range<f32>, Option<f32>)> {
         let times = self.times();
         let with_place = |zoom: std::ops::Range<f32>| {
-            let mut free = zoom.clone();
+            let mut label_room = zoom.clone();
             for (x, text) in &times {
-                let half = text_width(text) / 2.0 + STUB;
+                let half_width = text_width(text) / 2.0 + MIN_BAR_WIDTH;
                 if *x < zoom.start.midpoint(zoom.end) {
-                    free.start = free.start.max(x + half);
+                    label_room.start = label_room.start.max(x + half_width);
                 } else {
-                    free.end = free.end.min(x - half);
+                    label_room.end = label_room.end.min(x - half_width);
                 }
             }
-            (zoom, (free.end - free.start >= text_width(ZOOM)).then(|| free.start.midpoint(free.end)))
+            (
+                zoom,
+                (label_room.end - label_room.start >= text_width(ZOOM))
+                    .then(|| label_room.start.midpoint(label_room.end)),
+            )
         };
         self.axis.zooms().into_iter().map(with_place).collect()
     }
@@ -137,7 +141,7 @@ impl TimelineStack {
 
     fn renderer(&self, run: usize) -> RunRenderer<'_> {
         let Lanes { timeline, members } = &self.runs[run];
-        RunRenderer { stack: self, timeline, members, places: &self.axis.marks[run] }
+        RunRenderer { stack: self, timeline, members, mark_xs: &self.axis.marks[run] }
     }
 
     /// Where the film of a run stands.
@@ -153,49 +157,37 @@ impl TimelineStack {
     pub fn draw(&self, run: usize, position: Option<TimelinePosition>) -> Drawing {
         let Some(lanes) = self.runs.get(run) else { return Drawing::default() };
         let renderer = self.renderer(run);
-        let hides =
+        let has_later_marks =
             |position: &TimelinePosition| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
-        let partial = position
-            .filter(|position| position.hides_rest && (hides(position) || position.time_ms < lanes.timeline.end_ms));
+        let cutoff = position.filter(|position| {
+            position.hides_rest && (has_later_marks(position) || position.time_ms < lanes.timeline.end_ms)
+        });
         let mut drawing = Drawing { height: LANE_GAP, ..Drawing::default() };
-        let names = renderer.lanes(lanes);
-        let first_replica = names.iter().position(|(lane, _)| matches!(lane, Lane::Replica(_))).unwrap_or(0);
-        for (index, (lane, name)) in names.into_iter().enumerate() {
+        let named_lanes = renderer.lanes(lanes);
+        let first_replica = named_lanes.iter().position(|(lane, _)| matches!(lane, Lane::Replica(_))).unwrap_or(0);
+        for (index, (lane, name)) in named_lanes.into_iter().enumerate() {
             let hosted_kinds: &[MarkKind] = match lane {
                 Lane::Replica(_) if index == 0 => &[MarkKind::Overlap, MarkKind::Tick, MarkKind::Unpaid],
                 Lane::Replica(_) => &[MarkKind::Overlap],
                 _ => &[],
             };
-            let whole = renderer.lay_out_lane(&lane, hosted_kinds, None);
-            let least = (whole.rows, whole.placed.rows_beside);
+            let full_layout = renderer.lay_out_lane(&lane, hosted_kinds, None);
+            let min_rows = (full_layout.rows, full_layout.placed.rows_beside);
             let lane_layout =
-                if partial.is_some() { renderer.lay_out_lane(&lane, hosted_kinds, partial) } else { whole };
-            drawing.add(name, lane_layout, least, index <= first_replica);
+                if cutoff.is_some() { renderer.lay_out_lane(&lane, hosted_kinds, cutoff) } else { full_layout };
+            drawing.add_lane(name, lane_layout, min_rows, index <= first_replica);
         }
-        let jobs: Vec<Shape> = drawing.shapes.iter().filter(|shape| shape.kind.is_job()).cloned().collect();
-        for shape in &mut drawing.shapes {
-            match shape.kind {
-                MarkKind::Overlap => {
-                    let within = jobs.iter().filter(|job| job.x.start <= shape.x.end && shape.x.start <= job.x.end);
-                    let top = within.clone().map(|job| job.y).fold(shape.y, f32::min);
-                    let bottom = within.map(|job| job.y).fold(shape.y, f32::max) + LANE_HEIGHT;
-                    (shape.y, shape.height) = (top - 2.0, bottom - top + 4.0);
-                }
-                MarkKind::Tick | MarkKind::Unpaid | MarkKind::ClockSet | MarkKind::Breach => {
-                    shape.height = drawing.height - shape.y
-                }
-                _ => {}
-            }
-        }
-        drawing.shapes.sort_by_key(|shape| layer(shape.kind));
-        drawing.now =
-            position.filter(|position| position.hides_rest || hides(position)).and_then(|at| self.now(run, at));
+        drawing.stretch_shapes_across_lanes();
+        drawing.shapes.sort_by_key(|shape| z_index(shape.kind));
+        drawing.now = position
+            .filter(|position| position.hides_rest || has_later_marks(position))
+            .and_then(|at| self.now(run, at));
         drawing.moments = self.moments(run);
         drawing
     }
 }
 
-fn layer(kind: MarkKind) -> u8 {
+fn z_index(kind: MarkKind) -> u8 {
     match kind {
         MarkKind::Overlap | MarkKind::Tick | MarkKind::Unpaid | MarkKind::Breach => 0,
         MarkKind::Unlocked => 2,
@@ -209,38 +201,39 @@ struct RunRenderer<'a> {
     stack: &'a TimelineStack,
     timeline: &'a Timeline,
     members: &'a [Vec<String>],
-    places: &'a [f32],
+    mark_xs: &'a [f32],
 }
 
 impl RunRenderer<'_> {
     /// From top to bottom. The lock's lane lies between the first two replicas.
     fn lanes(&self, lanes: &Lanes) -> Vec<(Lane, LaneName)> {
         let named = |text: &str| LaneName { text: text.to_owned(), replicas: Vec::new(), y: 0.0, height: 0.0 };
-        let of_replicas = lanes.members.iter().enumerate().map(|(index, members)| {
+        let replica_lanes = lanes.members.iter().enumerate().map(|(index, members)| {
             (Lane::Replica(members[0].clone()), LaneName { replicas: members.clone(), ..named(&lanes.name(index)) })
         });
-        let mut all: Vec<_> = of_replicas.collect();
+        let mut named_lanes: Vec<_> = replica_lanes.collect();
         if let Some(store) = &self.timeline.store {
-            all.insert(all.len().min(1), (Lane::Lock, named(store)));
+            named_lanes.insert(named_lanes.len().min(1), (Lane::Lock, named(store)));
         }
         let is_tick = |mark: &Mark| matches!(mark.kind, MarkKind::Tick | MarkKind::Unpaid);
-        let mut top =
+        let mut top_marks =
             self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.kind != MarkKind::Overlap);
         // The axis names a lone tick, and compared runs save the height of this lane if they can. Among many ticks, a
         // name needs it to be unambiguous.
-        let has_many_ticks = top.clone().filter(|mark| mark.kind == MarkKind::Tick).count() > 2;
-        let has_news = self.stack.runs.len() == 1 && top.clone().count() > 1;
-        if top.clone().any(|mark| mark.kind == MarkKind::Move) {
-            all.insert(0, (Lane::Top, named("Moves")));
-        } else if has_many_ticks || has_news || top.any(|mark| !is_tick(mark)) {
-            all.insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
+        let has_many_ticks = top_marks.clone().filter(|mark| mark.kind == MarkKind::Tick).count() > 2;
+        let has_several_top_marks = self.stack.runs.len() == 1 && top_marks.clone().count() > 1;
+        if top_marks.clone().any(|mark| mark.kind == MarkKind::Move) {
+            named_lanes.insert(0, (Lane::Top, named("Moves")));
+        } else if has_many_ticks || has_several_top_marks || top_marks.any(|mark| !is_tick(mark)) {
+            named_lanes
+                .insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
         }
-        all
+        named_lanes
     }
 
     /// The place of the film. It lies behind all marks that it shows, and before the next one.
     fn now(&self, TimelinePosition { until, time_ms, .. }: TimelinePosition) -> f32 {
-        let marks = || self.timeline.marks.iter().zip(self.places).filter(|(mark, _)| mark.edge != ItemEdge::Changes);
+        let marks = || self.timeline.marks.iter().zip(self.mark_xs).filter(|(mark, _)| mark.edge != ItemEdge::Changes);
         let last = marks().filter(|(mark, _)| until.includes(mark)).map(|(_, x)| *x).fold(0.0, f32::max);
         // An expiry can stand before the film's time, although the film has yet to show it.
         let is_ahead = |mark: &Mark| !until.includes(mark) && mark.time_ms.saturating_add(100) >= time_ms;
@@ -252,7 +245,7 @@ impl RunRenderer<'_> {
     fn end_x(&self, item: &TimelineItem) -> f32 {
         let marks = &self.timeline.marks;
         let is_end = |mark: &Mark| mark.item == marks[item.first].item && mark.edge == ItemEdge::Ends;
-        marks.iter().position(is_end).map_or(f32::INFINITY, |last| self.places[last])
+        marks.iter().position(is_end).map_or(f32::INFINITY, |last| self.mark_xs[last])
     }
 
     /// How far the bars reach that have not ended. One that has just begun has room for its shortest words.
@@ -269,8 +262,9 @@ impl RunRenderer<'_> {
                         | MarkKind::Wait
                 )
         });
-        let label_width = |item: &TimelineItem| item.words.last().map_or(STUB, |words| width_for(item.kind, words));
-        let ends = open.map(|item| (self.places[item.first] + label_width(item)).min(self.end_x(item)));
+        let label_width =
+            |item: &TimelineItem| item.words.last().map_or(MIN_BAR_WIDTH, |words| width_for(item.kind, words));
+        let ends = open.map(|item| (self.mark_xs[item.first] + label_width(item)).min(self.end_x(item)));
         ends.fold(self.now(position), f32::max).min(self.stack.axis.width)
     }
 
@@ -289,23 +283,23 @@ impl RunRenderer<'_> {
     /// `hosted_kinds` are the items of the top lane whose labels stand beside this lane. Among those, the axis names the first tick.
     fn lay_out_lane(&self, lane: &Lane, hosted_kinds: &[MarkKind], position: Option<TimelinePosition>) -> LaneLayout {
         let end = TimelinePosition { until: Until::Event(u64::MAX), time_ms: self.timeline.end_ms, hides_rest: false };
-        let all = self.timeline.items();
+        let all_items = self.timeline.items();
         let items = items(&self.timeline.marks, position.map(|position| position.until));
         let now = self.open_bars_end(position.unwrap_or(end), &items);
         let mut ticks = self.timeline.marks.iter().filter(|mark| mark.kind == MarkKind::Tick).map(|mark| mark.item);
         let (first_tick, has_more_ticks) = (ticks.next(), ticks.next().is_some());
-        let is_own = |item: &TimelineItem| match item.kind {
+        let is_in_lane = |item: &TimelineItem| match item.kind {
             MarkKind::Tick if hosted_kinds.contains(&item.kind) => {
                 Some(self.timeline.marks[item.first].item) != first_tick
             }
             MarkKind::Unpaid if hosted_kinds.contains(&item.kind) => has_more_ticks,
             MarkKind::Overlap => {
-                matches!(lane, Lane::Replica(name) if self.topmost_job(item.first, &all) == Some(name))
+                matches!(lane, Lane::Replica(name) if self.topmost_job(item.first, &all_items) == Some(name))
             }
             _ => item.lane == lane,
         };
         let mut lane_items: Vec<LaneItem> = Vec::new();
-        for item in items.into_iter().filter(is_own) {
+        for item in items.into_iter().filter(is_in_lane) {
             let mut lane_item = self.lane_item(&item, now, &lane_items);
             if hosted_kinds.contains(&item.kind) {
                 (lane_item.request.stays_beside, lane_item.request.is_optional) = (true, false);
@@ -319,25 +313,28 @@ impl RunRenderer<'_> {
         LaneLayout { placed: labels::place(&requests, self.stack.axis.width), lane_items, rows }
     }
 
-    fn lane_item(&self, item: &TimelineItem, now: f32, earlier: &[LaneItem]) -> LaneItem {
+    fn lane_item(&self, item: &TimelineItem, now: f32, earlier_items: &[LaneItem]) -> LaneItem {
         let axis = &self.stack.axis;
         let mark = &self.timeline.marks[item.first];
-        let start = self.places[item.first];
+        let start = self.mark_xs[item.first];
         let end = match (item.last, item.until_ms) {
             _ if !item.kind.is_bar() => start,
-            (Some(last), _) => self.places[last],
+            (Some(last), _) => self.mark_xs[last],
             // Nobody takes it up again, so its words may have the room behind it.
             (None, None) if item.kind == MarkKind::Doubt => axis.width,
-            (None, until_ms) => now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.end_x(item)).max(start + STUB),
+            (None, until_ms) => {
+                now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.end_x(item)).max(start + MIN_BAR_WIDTH)
+            }
         };
         let is_solid = |kind| matches!(kind, MarkKind::Job | MarkKind::Retry | MarkKind::Hold | MarkKind::Doubt);
-        let here = earlier.iter().map(|lane_item| &lane_item.request).filter(|bar| is_solid(bar.kind));
+        let solid_bars = earlier_items.iter().map(|lane_item| &lane_item.request).filter(|bar| is_solid(bar.kind));
         let row = match is_solid(item.kind) {
-            true => (0..).find(|row| here.clone().all(|bar| bar.row != *row || bar.x.end <= start + 0.5)),
+            true => (0..).find(|row| solid_bars.clone().all(|bar| bar.row != *row || bar.x.end <= start + 0.5)),
             // A point belongs to the bar that ends next.
-            false => {
-                here.filter(|bar| bar.x.end >= start).min_by(|a, b| a.x.end.total_cmp(&b.x.end)).map(|bar| bar.row)
-            }
+            false => solid_bars
+                .filter(|bar| bar.x.end >= start)
+                .min_by(|a, b| a.x.end.total_cmp(&b.x.end))
+                .map(|bar| bar.row),
         };
         let replica = if let Lane::Replica(name) = item.lane { Some(name) } else { mark.holder.as_ref() };
         let is_optional = matches!(
@@ -385,18 +382,37 @@ impl RunRenderer<'_> {
 }
 
 impl Drawing {
-    /// Adds a lane below the others. `least` is the number of rows that it has anyway, within it and beside it.
-    fn add(
+    /// Stretches an overlap over the lanes of its jobs, and a vertical line, such as a tick, down to the bottom.
+    fn stretch_shapes_across_lanes(&mut self) {
+        let jobs: Vec<Shape> = self.shapes.iter().filter(|shape| shape.kind.is_job()).cloned().collect();
+        for shape in &mut self.shapes {
+            match shape.kind {
+                MarkKind::Overlap => {
+                    let within = jobs.iter().filter(|job| job.x.start <= shape.x.end && shape.x.start <= job.x.end);
+                    let top = within.clone().map(|job| job.y).fold(shape.y, f32::min);
+                    let bottom = within.map(|job| job.y).fold(shape.y, f32::max) + LANE_HEIGHT;
+                    (shape.y, shape.height) = (top - 2.0, bottom - top + 4.0);
+                }
+                MarkKind::Tick | MarkKind::Unpaid | MarkKind::ClockSet | MarkKind::Breach => {
+                    shape.height = self.height - shape.y
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Adds a lane below the others. `min_rows` is the number of rows that it has anyway, within it and beside it.
+    fn add_lane(
         &mut self,
         name: LaneName,
         LaneLayout { lane_items, placed, rows }: LaneLayout,
-        least: (usize, usize),
-        is_above: bool,
+        min_rows: (usize, usize),
+        are_labels_above: bool,
     ) {
-        let lane_height = rows.max(least.0) as f32 * (LANE_HEIGHT + LANE_GAP) - LANE_GAP;
-        let beside = placed.rows_beside.max(least.1) as f32 * ROW_HEIGHT;
-        let top = if is_above { self.height + beside } else { self.height };
-        let row_top = |row: usize| match is_above {
+        let lane_height = rows.max(min_rows.0) as f32 * (LANE_HEIGHT + LANE_GAP) - LANE_GAP;
+        let side_rows_height = placed.rows_beside.max(min_rows.1) as f32 * ROW_HEIGHT;
+        let top = if are_labels_above { self.height + side_rows_height } else { self.height };
+        let row_top = |row: usize| match are_labels_above {
             true => top - 1.0 - (row + 1) as f32 * ROW_HEIGHT,
             false => top + lane_height + 1.0 + row as f32 * ROW_HEIGHT,
         };
@@ -410,16 +426,16 @@ impl Drawing {
                 Shape { kind, x, y, height: LANE_HEIGHT, replica: replica.clone(), is_ahead, is_open, is_earlier };
             if kind == MarkKind::Fault {
                 let row = placement.as_ref().and_then(|placement| placement.beside).unwrap_or(0);
-                (shape.y, shape.height) = (row_top(row) + if is_above { ROW_HEIGHT - 1.0 } else { 1.0 }, 0.0);
+                (shape.y, shape.height) = (row_top(row) + if are_labels_above { ROW_HEIGHT - 1.0 } else { 1.0 }, 0.0);
             }
             let is_replaced = is_pill(kind)
-                && layer(kind) > 0
+                && z_index(kind) > 0
                 && placement.as_ref().is_some_and(|placement| placement.beside.is_none());
             if placed.has_symbol[index] && !is_replaced {
                 self.shapes.push(shape);
             }
             let Some(placement) = placement else { continue };
-            let edge = if is_above { y } else { y + LANE_HEIGHT };
+            let edge = if are_labels_above { y } else { y + LANE_HEIGHT };
             let (middle, place) = match placement.beside {
                 None => (y + LANE_HEIGHT / 2.0, LabelPlacement::InLane),
                 Some(row) => {
@@ -441,7 +457,7 @@ impl Drawing {
             });
         }
         self.lanes.push(LaneName { y: top, height: lane_height, ..name });
-        self.height += lane_height + beside + LANE_GAP;
+        self.height += lane_height + side_rows_height + LANE_GAP;
         self.missing_labels += placed.missing;
     }
 }

@@ -18,15 +18,16 @@ pub struct TimelineItem<'a> {
     pub until_ms: Option<i64>,
 }
 
+/// Folds the marks of each item into one [`TimelineItem`]. With `until`, later marks are ignored.
 pub(super) fn items(marks: &[Mark], until: Option<Until>) -> Vec<TimelineItem<'_>> {
     let mut items: Vec<TimelineItem> = Vec::new();
-    let mut indices = BTreeMap::new();
+    let mut index_by_item_id = BTreeMap::new();
     for (index, mark) in marks.iter().enumerate().filter(|(_, mark)| until.is_none_or(|until| until.includes(mark))) {
         let Mark { lane, kind, words, until_ms, .. } = mark;
         if mark.edge == ItemEdge::Begins {
-            indices.insert(mark.item, items.len());
+            index_by_item_id.insert(mark.item, items.len());
             items.push(TimelineItem { first: index, last: None, lane, kind: *kind, words, until_ms: *until_ms });
-        } else if let Some(item) = indices.get(&mark.item).map(|index| &mut items[*index]) {
+        } else if let Some(item) = index_by_item_id.get(&mark.item).map(|index| &mut items[*index]) {
             item.kind = *kind;
             item.until_ms = until_ms.or(item.until_ms);
             item.last = item.last.or((mark.edge == ItemEdge::Ends).then_some(index));
@@ -52,19 +53,19 @@ impl Timeline {
             let time_ms = self.reading_ms(mark.time_ms);
             let time = if self.zero_ms.is_some() { seconds(time_ms) } else { time_of_day(time_ms) };
             let time = if mark.is_earlier { format!("Before {time}") } else { time };
-            let who = match item.lane {
+            let lane_name = match item.lane {
                 Lane::Top => None,
                 Lane::Lock => self.store.clone(),
                 Lane::Replica(name) => members.iter().find(|names| names[0] == *name).map(|names| names.join(", ")),
             };
-            let who = who.map(|name| format!(", {name}")).unwrap_or_default();
-            let what = match (item.kind, item.words.first()) {
+            let lane_name = lane_name.map(|name| format!(", {name}")).unwrap_or_default();
+            let description = match (item.kind, item.words.first()) {
                 // The line before has said so, and only the length would be new.
                 (MarkKind::Down, _) if item.last.is_none() && !mark.is_earlier => return None,
                 (MarkKind::Unlocked, None) => "loses the lock while it is paused",
                 (_, words) => words?,
             };
-            Some(format!("{time}{who}: {what}."))
+            Some(format!("{time}{lane_name}: {description}."))
         };
         items(&marks, until).into_iter().filter_map(line).collect()
     }

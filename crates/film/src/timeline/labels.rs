@@ -8,11 +8,11 @@ use std::ops::Range;
 use super::MarkKind;
 
 /// The width of a point without its words, in pixels.
-pub(super) const SYMBOL: f32 = 14.0;
+pub(super) const SYMBOL_WIDTH: f32 = 14.0;
 /// The space on each side of a label's words.
 const PADDING: f32 = 5.0;
 /// A lane has at most this many rows of labels beside it.
-const MAX_ROWS: usize = 8;
+const MAX_SIDE_ROWS: usize = 8;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct TimelineLabel {
@@ -118,18 +118,18 @@ pub(super) fn is_pill(kind: MarkKind) -> bool {
 }
 
 /// How far from its place the label of a point or bar begins.
-fn indent(kind: MarkKind) -> f32 {
+fn label_indent(kind: MarkKind) -> f32 {
     match kind {
-        MarkKind::Pause => SYMBOL + 2.0,
+        MarkKind::Pause => SYMBOL_WIDTH + 2.0,
         MarkKind::Tick | MarkKind::Expiry | MarkKind::Release | MarkKind::ClockSet | MarkKind::Loss => 2.0,
         _ if kind.is_bar() || is_pill(kind) => 0.0,
-        _ => SYMBOL,
+        _ => SYMBOL_WIDTH,
     }
 }
 
 /// The room that an item with these words needs in its lane.
 pub(super) fn width_for(kind: MarkKind, words: &str) -> f32 {
-    indent(kind) + text_width(words) + 2.0 * PADDING + 2.0
+    label_indent(kind) + text_width(words) + 2.0 * PADDING + 2.0
 }
 
 /// The stretches of one row that are taken.
@@ -149,38 +149,39 @@ struct LabelPlacer<'a> {
     beside: Vec<LabelRow>,
 }
 
+/// Places the labels of one lane in two passes: first inside the lane, and then the remaining ones beside it.
 pub(super) fn place(requests: &[LabelRequest], width: f32) -> PlacedLabels {
     let rows = vec![LabelRow::default(); requests.iter().map(|request| request.row + 1).max().unwrap_or(0)];
-    let mut lane = LabelPlacer { requests, width, rows, beside: Vec::new() };
+    let mut placer = LabelPlacer { requests, width, rows, beside: Vec::new() };
     let mut order: Vec<usize> = (0..requests.len()).collect();
-    order.sort_by_key(|index| rank(&requests[*index]));
+    order.sort_by_key(|index| placement_priority(&requests[*index]));
     let mut positions: Vec<Option<LabelPosition>> = vec![None; requests.len()];
     let mut has_symbol = vec![true; requests.len()];
     for &index in &order {
         let LabelRequest { kind, x, row, .. } = &requests[index];
         if *kind == MarkKind::Renewal {
-            let symbol = x.start - SYMBOL / 2.0..x.start + SYMBOL / 2.0;
-            has_symbol[index] = lane.rows[*row].is_free(&symbol);
-            lane.rows[*row].0.extend(has_symbol[index].then_some(symbol));
+            let symbol = x.start - SYMBOL_WIDTH / 2.0..x.start + SYMBOL_WIDTH / 2.0;
+            has_symbol[index] = placer.rows[*row].is_free(&symbol);
+            placer.rows[*row].0.extend(has_symbol[index].then_some(symbol));
         } else if !requests[index].stays_beside {
-            positions[index] = lane.within(index, is_named(requests, &positions, index));
+            positions[index] = placer.place_in_lane(index, has_same_label(requests, &positions, index));
         }
     }
-    let mut missing = 0;
+    let mut missing_count = 0;
     for index in order {
         let request = &requests[index];
         let has_own_bar = request.kind == MarkKind::Fault;
         let is_needed = positions[index].is_none() && !request.is_optional && !request.words.is_empty();
-        if is_needed && (has_own_bar || !is_named(requests, &positions, index)) {
-            positions[index] = lane.beside(request);
-            missing += usize::from(positions[index].is_none());
+        if is_needed && (has_own_bar || !has_same_label(requests, &positions, index)) {
+            positions[index] = placer.place_beside_lane(request);
+            missing_count += usize::from(positions[index].is_none());
         }
     }
-    PlacedLabels { positions, has_symbol, rows_beside: lane.beside.len(), missing }
+    PlacedLabels { positions, has_symbol, rows_beside: placer.beside.len(), missing: missing_count }
 }
 
 /// The order in which requests choose their room.
-fn rank(request: &LabelRequest) -> u8 {
+fn placement_priority(request: &LabelRequest) -> u8 {
     match request.kind {
         MarkKind::Renewal => 6,
         MarkKind::Tick if request.stays_beside => 1,
@@ -194,7 +195,7 @@ fn rank(request: &LabelRequest) -> u8 {
 }
 
 /// Whether something of the same kind has a label with the same words in this lane.
-fn is_named(requests: &[LabelRequest], positions: &[Option<LabelPosition>], index: usize) -> bool {
+fn has_same_label(requests: &[LabelRequest], positions: &[Option<LabelPosition>], index: usize) -> bool {
     let own = &requests[index];
     requests
         .iter()
@@ -204,47 +205,52 @@ fn is_named(requests: &[LabelRequest], positions: &[Option<LabelPosition>], inde
 
 impl LabelPlacer<'_> {
     /// Whether a label would hide the symbol of another point, or the beginning of another bar.
-    fn hides(&self, index: usize, label: &Range<f32>) -> bool {
-        let own = &self.requests[index];
-        let mut others = self.requests.iter().enumerate().filter(|(at, other)| *at != index && other.row == own.row);
-        others.any(|(at, other)| {
+    fn would_hide_other(&self, index: usize, label: &Range<f32>) -> bool {
+        let request = &self.requests[index];
+        let mut others = self
+            .requests
+            .iter()
+            .enumerate()
+            .filter(|(other_index, other)| *other_index != index && other.row == request.row);
+        others.any(|(other_index, other)| {
             let taken = match other.kind {
                 _ if other.stays_beside => return false,
                 MarkKind::Renewal | MarkKind::Release | MarkKind::Down => return false,
                 // These lie on top of a job.
-                MarkKind::Pause | MarkKind::Unlocked if own.kind.is_job() => other.x.clone(),
-                _ if other.kind.is_bar() && (at < index || own.kind.is_bar()) => return false,
+                MarkKind::Pause | MarkKind::Unlocked if request.kind.is_job() => other.x.clone(),
+                _ if other.kind.is_bar() && (other_index < index || request.kind.is_bar()) => return false,
                 MarkKind::Tick | MarkKind::Expiry | MarkKind::ClockSet | MarkKind::Loss => {
                     other.x.start..other.x.start + 1.0
                 }
-                _ => other.x.start..other.x.start + SYMBOL,
+                _ => other.x.start..other.x.start + SYMBOL_WIDTH,
             };
             taken.start + 0.5 < label.end && label.start + 0.5 < taken.end
         })
     }
 
-    /// A repeated point takes its shortest words, because the first one has said the rest.
-    fn within(&mut self, index: usize, is_repeat: bool) -> Option<LabelPosition> {
+    /// Places a label inside the lane, with the longest words that fit. A repeated point takes its shortest words,
+    /// because the first one has said the rest.
+    fn place_in_lane(&mut self, index: usize, is_repeat: bool) -> Option<LabelPosition> {
         let LabelRequest { kind, words, x, row, .. } = &self.requests[index];
-        let skipped = if is_repeat && !kind.is_bar() { words.len().saturating_sub(1) } else { 0 };
-        for text in &words[skipped..] {
+        let first_wording = if is_repeat && !kind.is_bar() { words.len().saturating_sub(1) } else { 0 };
+        for text in &words[first_wording..] {
             let width = text_width(text) + 2.0 * PADDING;
-            let mut lefts = vec![x.start + indent(*kind)];
+            let mut candidate_lefts = vec![x.start + label_indent(*kind)];
             if matches!(kind, MarkKind::Expiry | MarkKind::Loss) {
-                lefts.insert(usize::from(*kind == MarkKind::Loss), x.start - width - 2.0);
+                candidate_lefts.insert(usize::from(*kind == MarkKind::Loss), x.start - width - 2.0);
             }
             let end = if kind.is_bar() { x.end.min(self.width) } else { self.width };
             // The words of an end may lie on the bar that it ends, but must leave room for the holder's name.
             let bar = self.requests[..index].iter().rfind(|bar| bar.kind == MarkKind::Hold && bar.row == *row);
-            let first_words =
+            let holder_name_end =
                 bar.map(|bar| bar.x.start + bar.words.last().map_or(0.0, |name| width_for(bar.kind, name)));
-            for left in lefts {
+            for left in candidate_lefts {
                 let label = left..left + width;
-                let start = if left < x.start { first_words.unwrap_or(0.0) } else { 0.0 };
+                let start = if left < x.start { holder_name_end.unwrap_or(0.0) } else { 0.0 };
                 if start <= left
                     && label.end <= end + 0.5
                     && self.rows[*row].is_free(&label)
-                    && !self.hides(index, &label)
+                    && !self.would_hide_other(index, &label)
                 {
                     self.rows[*row].0.push(label);
                     return Some(LabelPosition { text: text.clone(), x: x.start, left, width, beside: None });
@@ -254,21 +260,21 @@ impl LabelPlacer<'_> {
         None
     }
 
-    /// Takes the nearest row in which any of the words fit.
-    fn beside(&mut self, request: &LabelRequest) -> Option<LabelPosition> {
+    /// Places a label in the nearest row beside the lane in which any of its words fit.
+    fn place_beside_lane(&mut self, request: &LabelRequest) -> Option<LabelPosition> {
         let x =
             if request.kind == MarkKind::Overlap { request.x.start.midpoint(request.x.end) } else { request.x.start };
-        for row in 0..MAX_ROWS {
+        for row in 0..MAX_SIDE_ROWS {
             for text in &request.words {
                 let width = text_width(text) + 2.0 * PADDING;
-                let mut lefts = vec![x - PADDING, x + PADDING - width];
+                let mut candidate_lefts = vec![x - PADDING, x + PADDING - width];
                 if request.kind == MarkKind::Overlap {
-                    lefts.insert(0, x - width / 2.0);
+                    candidate_lefts.insert(0, x - width / 2.0);
                 } else if matches!(request.kind, MarkKind::Tick | MarkKind::Unpaid) {
                     // What the tick brings needs the room behind it.
-                    lefts = vec![x - width, x];
+                    candidate_lefts = vec![x - width, x];
                 }
-                for left in lefts.into_iter().filter(|_| width <= self.width + PADDING) {
+                for left in candidate_lefts.into_iter().filter(|_| width <= self.width + PADDING) {
                     let left = left.min(self.width - width).max(-PADDING);
                     // A fault's bar lies in the same row as its words.
                     let end =

@@ -19,28 +19,33 @@ pub(super) struct Lanes {
 impl Lanes {
     pub fn of(timeline: &Timeline) -> Lanes {
         let marks = &timeline.marks;
-        let slack_ms = SAME_TIME_MS.max(timeline.span_ms() / 20);
+        let tolerance_ms = SAME_TIME_MS.max(timeline.span_ms() / 20);
         // For each lane, its replicas with the indices of their marks.
         let mut lanes: Vec<Vec<(&String, Vec<usize>)>> = Vec::new();
         for name in &timeline.replicas {
-            let is_own = |index: &usize| matches!(&marks[*index].lane, Lane::Replica(other) if other == name);
-            let own: Vec<usize> = (0..marks.len()).filter(is_own).collect();
-            let does_the_same = |others: &[usize]| {
-                own.len() == others.len()
-                    && own.iter().zip(others).all(|(a, b)| is_alike(&marks[*a], &marks[*b], slack_ms))
+            let is_in_replica_lane =
+                |index: &usize| matches!(&marks[*index].lane, Lane::Replica(other) if other == name);
+            let mark_indices: Vec<usize> = (0..marks.len()).filter(is_in_replica_lane).collect();
+            let has_same_marks = |other_indices: &[usize]| {
+                mark_indices.len() == other_indices.len()
+                    && mark_indices
+                        .iter()
+                        .zip(other_indices)
+                        .all(|(a, b)| is_alike(&marks[*a], &marks[*b], tolerance_ms))
             };
-            match lanes.iter_mut().find(|lane| timeline.replicas.len() >= MIN_FLEET_SIZE && does_the_same(&lane[0].1)) {
-                Some(lane) => lane.push((name, own)),
-                None => lanes.push(vec![(name, own)]),
+            match lanes.iter_mut().find(|lane| timeline.replicas.len() >= MIN_FLEET_SIZE && has_same_marks(&lane[0].1))
+            {
+                Some(lane) => lane.push((name, mark_indices)),
+                None => lanes.push(vec![(name, mark_indices)]),
             }
         }
         lanes.sort_by_key(|lane| lane.len() > 1);
-        let mut kept: Vec<Option<Mark>> = marks.iter().cloned().map(Some).collect();
+        let mut kept_marks: Vec<Option<Mark>> = marks.iter().cloned().map(Some).collect();
         for lane in lanes.iter().filter(|lane| lane.len() > 1) {
-            share(marks, lane, &mut kept);
+            merge_lane_marks(marks, lane, &mut kept_marks);
         }
         Lanes {
-            timeline: Timeline { marks: kept.into_iter().flatten().collect(), ..timeline.clone() },
+            timeline: Timeline { marks: kept_marks.into_iter().flatten().collect(), ..timeline.clone() },
             members: lanes.iter().map(|lane| lane.iter().map(|(name, _)| (*name).clone()).collect()).collect(),
         }
     }
@@ -62,24 +67,28 @@ impl Lanes {
 }
 
 /// Replicas that get a tick late do so in waves, which stay apart however quickly they follow each other.
-fn is_alike(one: &Mark, other: &Mark, slack_ms: u64) -> bool {
-    let slack_ms = if one.kind == MarkKind::Late { 0 } else { slack_ms };
+fn is_alike(one: &Mark, other: &Mark, tolerance_ms: u64) -> bool {
+    let tolerance_ms = if one.kind == MarkKind::Late { 0 } else { tolerance_ms };
     // The words of an end have a duration, which is never quite the same.
     let says_the_same = one.edge == ItemEdge::Ends || one.words == other.words;
-    (one.edge, one.kind) == (other.edge, other.kind) && says_the_same && one.time_ms.abs_diff(other.time_ms) <= slack_ms
+    (one.edge, one.kind) == (other.edge, other.kind)
+        && says_the_same
+        && one.time_ms.abs_diff(other.time_ms) <= tolerance_ms
 }
 
-/// Leaves one of each mark: a bar reaches from the first replica's beginning to the last one's end.
-fn share(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept: &mut [Option<Mark>]) {
-    for (step, first) in lane[0].1.iter().enumerate() {
-        let all = || lane.iter().map(|(_, indices)| indices[step]);
-        let Mark { item, edge, kind, lane: own, .. } = marks[*first].clone();
-        let chosen = if edge == ItemEdge::Ends { all().max() } else { all().min() }.unwrap_or(*first);
-        all().for_each(|index| kept[index] = None);
-        let mut mark = Mark { item, lane: own, ..marks[chosen].clone() };
+/// Keeps one copy of each mark that the replicas of a shared lane have in common. A bar reaches from the first
+/// replica's beginning to the last one's end.
+fn merge_lane_marks(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept_marks: &mut [Option<Mark>]) {
+    for (position, first_index) in lane[0].1.iter().enumerate() {
+        let alike_indices = || lane.iter().map(|(_, indices)| indices[position]);
+        let Mark { item, edge, kind, lane: shared_lane, .. } = marks[*first_index].clone();
+        let chosen =
+            if edge == ItemEdge::Ends { alike_indices().max() } else { alike_indices().min() }.unwrap_or(*first_index);
+        alike_indices().for_each(|index| kept_marks[index] = None);
+        let mut mark = Mark { item, lane: shared_lane, ..marks[chosen].clone() };
         if !kind.is_bar() {
             mark.words.iter_mut().for_each(|words| *words += &format!(" ×{}", lane.len()));
         }
-        kept[chosen] = Some(mark);
+        kept_marks[chosen] = Some(mark);
     }
 }

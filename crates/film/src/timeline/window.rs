@@ -13,9 +13,18 @@ use crate::focus::{first_events, range_between_resets};
 use crate::order::in_order;
 use crate::{Focus, LogIndex, StageClock};
 
-/// The ticks of a run, each with its first event, and with the event that began its part between two resets.
+/// All ticks of a run, in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TickIndex(Vec<(u64, u64, Slot)>);
+pub struct TickIndex(Vec<IndexedTick>);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct IndexedTick {
+    /// The `seq` of the tick's first event.
+    first_seq: u64,
+    /// The `seq` of the event that began the tick's part of the run. Resets divide a run into parts.
+    part_start_seq: u64,
+    slot: Slot,
+}
 
 /// Some successive ticks of one job.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,57 +45,61 @@ impl TickIndex {
         let mut next = 0;
         while next < main_events.len() {
             let part = range_between_resets(&main_events, next);
-            let of_part = first_events(&main_events, part.clone(), |_| true).into_iter();
-            ticks.extend(
-                of_part.map(|(first, slot)| (main_events[first].seq, main_events[part.start].seq, slot.clone())),
-            );
+            let part_ticks = first_events(&main_events, part.clone(), |_| true).into_iter();
+            ticks.extend(part_ticks.map(|(first, slot)| IndexedTick {
+                first_seq: main_events[first].seq,
+                part_start_seq: main_events[part.start].seq,
+                slot: slot.clone(),
+            }));
             next = part.end.max(next) + 1;
         }
         TickIndex(ticks)
     }
 
-    fn of_job(&self, job: &str) -> Vec<&(u64, u64, Slot)> {
-        self.0.iter().filter(|(.., slot)| slot.schedule == job).collect()
+    fn of_job(&self, job: &str) -> Vec<&IndexedTick> {
+        self.0.iter().filter(|tick| tick.slot.schedule == job).collect()
     }
 
     /// The number of the tick in focus among those of its job, or else of the one that fired last before the event.
     pub fn number(&self, focus: &Focus, seq: u64) -> usize {
         let ticks = self.of_job(focus.job());
-        let own = ticks.iter().rposition(|(.., slot)| matches!(focus, Focus::Tick(tick) if tick == slot));
-        own.or_else(|| ticks.iter().rposition(|(first, ..)| *first <= seq)).unwrap_or(0)
+        let focused_tick = ticks.iter().rposition(|tick| matches!(focus, Focus::Tick(slot) if *slot == tick.slot));
+        focused_tick.or_else(|| ticks.iter().rposition(|tick| tick.first_seq <= seq)).unwrap_or(0)
     }
 
-    /// At most `count` ticks around the one with this number. More of them follow it than come before it, because
+    /// At most `max_ticks` ticks around the one with this number. More of them follow it than come before it, because
     /// what a fault does often shows only in later ticks.
-    pub fn around(&self, job: &str, number: usize, count: usize) -> TickWindow {
+    pub fn around(&self, job: &str, number: usize, max_ticks: usize) -> TickWindow {
         let ticks = self.of_job(job);
         let number = number.min(ticks.len().saturating_sub(1));
-        let part = ticks.get(number).map(|(_, part, _)| *part);
-        let first = ticks.partition_point(|(_, other, _)| Some(*other) < part);
-        let end = ticks.partition_point(|(_, other, _)| Some(*other) <= part);
-        let start = number.saturating_sub(count / 3).min(end.saturating_sub(count)).max(first);
-        self.window(job, start..end.min(start + count))
+        let part = ticks.get(number).map(|tick| tick.part_start_seq);
+        let part_start = ticks.partition_point(|tick| Some(tick.part_start_seq) < part);
+        let part_end = ticks.partition_point(|tick| Some(tick.part_start_seq) <= part);
+        let start = number.saturating_sub(max_ticks / 3).min(part_end.saturating_sub(max_ticks)).max(part_start);
+        self.window(job, start..part_end.min(start + max_ticks))
     }
 
-    /// The ticks of the other jobs that fire within a window, at most `count` of each job.
-    pub fn beside(&self, window: &TickWindow, count: usize) -> Vec<TickWindow> {
-        let within = self.0.iter().filter(|(seq, _, slot)| window.events.contains(seq) && slot.schedule != window.job);
-        let jobs: std::collections::BTreeSet<&str> = within.map(|(.., slot)| slot.schedule.as_str()).collect();
-        let of_job = |job| {
+    /// The ticks of the other jobs that fire within a window, at most `max_ticks` of each job.
+    pub fn beside(&self, window: &TickWindow, max_ticks: usize) -> Vec<TickWindow> {
+        let other_ticks =
+            self.0.iter().filter(|tick| window.events.contains(&tick.first_seq) && tick.slot.schedule != window.job);
+        let jobs: std::collections::BTreeSet<&str> = other_ticks.map(|tick| tick.slot.schedule.as_str()).collect();
+        let window_of_job = |job| {
             let ticks = self.of_job(job);
-            let start = ticks.partition_point(|(seq, ..)| *seq < window.events.start);
-            self.window(job, start..ticks.partition_point(|(seq, ..)| *seq < window.events.end).min(start + count))
+            let start = ticks.partition_point(|tick| tick.first_seq < window.events.start);
+            let end = ticks.partition_point(|tick| tick.first_seq < window.events.end);
+            self.window(job, start..end.min(start + max_ticks))
         };
-        jobs.into_iter().map(of_job).collect()
+        jobs.into_iter().map(window_of_job).collect()
     }
 
     fn window(&self, job: &str, range: Range<usize>) -> TickWindow {
         let ticks = self.of_job(job);
-        let start = ticks.get(range.start).filter(|_| range.start > 0).map_or(0, |(seq, ..)| *seq);
+        let start = ticks.get(range.start).filter(|_| range.start > 0).map_or(0, |tick| tick.first_seq);
         TickWindow {
             job: job.to_owned(),
-            ticks: ticks[range.clone()].iter().map(|(.., slot)| slot.clone()).collect(),
-            events: start..ticks.get(range.end).map_or(u64::MAX, |(seq, ..)| *seq),
+            ticks: ticks[range.clone()].iter().map(|tick| tick.slot.clone()).collect(),
+            events: start..ticks.get(range.end).map_or(u64::MAX, |tick| tick.first_seq),
             left_out: (range.start, ticks.len() - range.end),
         }
     }
@@ -111,14 +124,14 @@ impl TickWindow {
         let excerpt = LogExcerpt::of_ticks(&part, &self.job, &self.ticks)?;
         let mut clock = StageClock::of_log(&part, &excerpt)?;
         if let Some(shared) = shared {
-            clock = clock.set_by(shared);
+            clock = clock.aligned_with(shared);
         }
         let mut timeline = super::read(&excerpt, &in_order(excerpt.events.iter().copied()), &clock, &[], results);
         timeline.ticks_left_out = self.left_out;
         // A slow reading of the store can begin before the next tick, and yet find that tick's hold.
-        let is_next =
+        let is_hold_of_next_tick =
             |mark: &mut Mark| (mark.kind, mark.edge) == (MarkKind::Hold, ItemEdge::Begins) && self.left_out.1 > 0;
-        if timeline.marks.pop_if(is_next).is_some() {
+        if timeline.marks.pop_if(is_hold_of_next_tick).is_some() {
             timeline.end_ms = timeline.marks.last().map_or(timeline.end_ms, |mark| mark.time_ms);
         }
         Some((timeline, clock))

@@ -13,20 +13,22 @@ use crate::{MessageAnswer, MessageVerb, short_text};
 #[derive(Default)]
 pub(super) struct CallTracker {
     /// The call of the current step, until it is sent. The engine skips one that a program would not make.
-    next: Option<Call>,
+    pending_call: Option<Call>,
     /// The lock of each replica's latest call, if that is not the one that the timeline follows.
     other_locks: BTreeMap<String, String>,
     /// The first word of the request that a link holds back from each replica.
-    stuck: BTreeMap<String, String>,
+    stuck_commands: BTreeMap<String, String>,
 }
 
 impl TimelineReader<'_> {
     pub(super) fn handle_call_event(&mut self, event: &Event) {
         let name = event.replica().unwrap_or_default();
         match &event.kind {
-            Kind::StepBegan { action: Action::Call(call), .. } => self.calls.next = Some(call.clone()),
-            Kind::StepEnded { .. } => self.calls.next = None,
-            Kind::Sent { attempt: None, .. } => self.calls.next.take().iter().for_each(|call| self.call(call)),
+            Kind::StepBegan { action: Action::Call(call), .. } => self.calls.pending_call = Some(call.clone()),
+            Kind::StepEnded { .. } => self.calls.pending_call = None,
+            Kind::Sent { attempt: None, .. } => {
+                self.calls.pending_call.take().iter().for_each(|call| self.begin_call(call))
+            }
             Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }
                 if Loss::parse(line).is_some() =>
             {
@@ -37,14 +39,14 @@ impl TimelineReader<'_> {
             }
             Kind::AdapterTraffic { direction: Direction::Request, text, is_held: true, .. } => {
                 let command = short_text::clipped(text.split_whitespace().next().unwrap_or("request"), 12);
-                self.calls.stuck.entry(name.to_owned()).or_insert(command);
+                self.calls.stuck_commands.entry(name.to_owned()).or_insert(command);
             }
             Kind::FaultEnded {
                 what: domain::event::Fault::Hold { replica, direction: Direction::Request, .. },
                 ..
             } => {
-                if let Some(command) = self.calls.stuck.remove(replica) {
-                    self.begin_at(
+                if let Some(command) = self.calls.stuck_commands.remove(replica) {
+                    self.begin_in_replica_lane(
                         replica,
                         MarkKind::InstantFault,
                         vec![format!("its {command} arrives late"), format!("late {command}")],
@@ -57,28 +59,30 @@ impl TimelineReader<'_> {
 
     fn report_loss(&mut self, replica: &str, lock: Option<String>) {
         if lock.is_none_or(|lock| lock == self.config.schedule) {
-            self.begin_at(replica, MarkKind::Note, words(["is told that its lock is lost", "told: lost"]));
+            self.begin_in_replica_lane(replica, MarkKind::Note, words(["is told that its lock is lost", "told: lost"]));
         }
     }
 
-    fn call(&mut self, Call { replica, request, lock, .. }: &Call) {
-        let default = self.setup.catalog().into_iter().next().map(|job| job.name);
-        let other = lock.clone().or(default).filter(|lock| *lock != self.config.schedule);
-        match (request, other) {
-            (Request::Cancel, _) => _ = self.begin_at(replica, MarkKind::Note, words(["cancels its call", "cancels"])),
-            (_, Some(other)) => _ = self.calls.other_locks.insert(replica.clone(), other),
+    fn begin_call(&mut self, Call { replica, request, lock, .. }: &Call) {
+        let default_lock = self.setup.catalog().into_iter().next().map(|job| job.name);
+        let other_lock = lock.clone().or(default_lock).filter(|lock| *lock != self.config.schedule);
+        match (request, other_lock) {
+            (Request::Cancel, _) => {
+                _ = self.begin_in_replica_lane(replica, MarkKind::Note, words(["cancels its call", "cancels"]))
+            }
+            (_, Some(other_lock)) => _ = self.calls.other_locks.insert(replica.clone(), other_lock),
             (request, None) => {
                 self.calls.other_locks.remove(replica);
                 match request {
                     Request::Acquire { wait_ms, .. } => {
                         self.forget_lost_locks(replica);
                         if *wait_ms > 0 {
-                            self.wait(replica);
+                            self.begin_wait_for_lock(replica);
                         }
                     }
                     Request::Release => {
                         self.end_jobs(replica, None);
-                        self.begin_at(replica, MarkKind::Note, words(["release()"]));
+                        self.begin_in_replica_lane(replica, MarkKind::Note, words(["release()"]));
                     }
                     Request::Renew { .. } | Request::Cancel => {}
                 }
@@ -90,8 +94,8 @@ impl TimelineReader<'_> {
         let Some(verb) = MessageVerb::of(command) else { return };
         let (text, answer) = short_text::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
         if let Some(lock) = self.calls.other_locks.get(replica) {
-            let names = vec![format!("{command}() of “{lock}”: {text}"), "another lock".to_owned()];
-            self.begin_at(replica, MarkKind::Note, names);
+            let labels = vec![format!("{command}() of “{lock}”: {text}"), "another lock".to_owned()];
+            self.begin_in_replica_lane(replica, MarkKind::Note, labels);
             return;
         }
         self.stop_waiting(replica);
@@ -103,6 +107,6 @@ impl TimelineReader<'_> {
             (MessageVerb::Acquire, MessageAnswer::No) => MarkKind::Skip,
             _ => MarkKind::Note,
         };
-        self.begin_at(replica, kind, vec![format!("{command}(): {text}"), text]);
+        self.begin_in_replica_lane(replica, kind, vec![format!("{command}(): {text}"), text]);
     }
 }

@@ -14,24 +14,25 @@ use crate::timeline::{Lane, MarkKind};
 use crate::{StoreKind, WorkloadKind, endpoint_title, exact_span, link_of, pause_span, span};
 
 /// Faults of one kind that strike a replica's links within this time share a bar.
-const TOGETHER_MS: u64 = 100;
+const SHARED_BAR_WINDOW_MS: u64 = 100;
 
 #[derive(Default)]
 pub(super) struct FaultTracker {
     /// The bar of each paused replica, and where in its job the pause began.
     pauses: BTreeMap<String, (ItemHandle, Option<&'static str>)>,
-    down: BTreeMap<String, ItemHandle>,
+    down_bars: BTreeMap<String, ItemHandle>,
     bars: Vec<FaultBar>,
-    /// Those of their faults that have not ended.
-    pub in_force: Vec<Fault>,
+    /// The faults in `bars` that have not ended.
+    pub active_faults: Vec<Fault>,
     trial: Option<Trial>,
 }
 
 /// The faults that share a bar.
 struct FaultBar {
     bar: ItemHandle,
-    all: Vec<Fault>,
-    in_force: usize,
+    faults: Vec<Fault>,
+    /// How many of `faults` have not ended.
+    active_count: usize,
     words: Vec<String>,
 }
 
@@ -42,12 +43,12 @@ impl FaultTracker {
 
     /// When a replica's process ended, unless a fault on its links may have hidden that from its store.
     pub fn visible_exit_ms(&self, replica: &str) -> Option<i64> {
-        let is_hidden = self.bars.iter().any(|fault_bar| fault_bar.all[0].replica() == Some(replica));
-        self.down.get(replica).filter(|_| !is_hidden).map(|bar| bar.since_ms)
+        let is_hidden = self.bars.iter().any(|fault_bar| fault_bar.faults[0].replica() == Some(replica));
+        self.down_bars.get(replica).filter(|_| !is_hidden).map(|bar| bar.since_ms)
     }
 
     pub fn has_fault(&self, replica: &str) -> bool {
-        self.is_paused(replica) || self.down.contains_key(replica)
+        self.is_paused(replica) || self.down_bars.contains_key(replica)
     }
 }
 
@@ -60,7 +61,11 @@ impl TimelineReader<'_> {
             Kind::StepBegan { action, .. } => self.begin_step(action),
             Kind::Application { note } => self.handle_note(note),
             Kind::AdapterFailed { name, .. } => {
-                self.begin_at(name, MarkKind::InstantFault, words(["its lock adapter fails", "adapter fails"]));
+                self.begin_in_replica_lane(
+                    name,
+                    MarkKind::InstantFault,
+                    words(["its lock adapter fails", "adapter fails"]),
+                );
             }
             _ => {}
         }
@@ -68,29 +73,38 @@ impl TimelineReader<'_> {
 
     fn begin_fault(&mut self, fault: &Fault) {
         match fault {
-            Fault::Pause { process: ProcessName::Replica(name) } => self.pause(name),
+            Fault::Pause { process: ProcessName::Replica(name) } => self.begin_pause(name),
             Fault::Restart { process: ProcessName::Replica(name) }
                 if self.config.workload == WorkloadKind::Application =>
             {
-                self.begin_at(name, MarkKind::InstantFault, words(["is asked to shut down", "told to stop"]));
+                self.begin_in_replica_lane(
+                    name,
+                    MarkKind::InstantFault,
+                    words(["is asked to shut down", "told to stop"]),
+                );
             }
             Fault::Kill { process: ProcessName::Replica(name) }
             | Fault::Restart { process: ProcessName::Replica(name) } => {
-                self.stop(name, MarkKind::Crash, words(["crashes"]));
+                self.stop_replica(name, MarkKind::Crash, words(["crashes"]));
             }
             Fault::Terminate { replica } => {
-                self.begin_at(replica, MarkKind::InstantFault, words(["Postgres ends its sessions", "sessions end"]));
+                self.begin_in_replica_lane(
+                    replica,
+                    MarkKind::InstantFault,
+                    words(["Postgres ends its sessions", "sessions end"]),
+                );
             }
             Fault::ErrorReply { replica, endpoint, error } => {
-                let names = vec![format!("{} answers with {error}", self.title(*endpoint)), "gets an error".to_owned()];
-                self.begin_at(replica, MarkKind::InstantFault, names);
+                let labels =
+                    vec![format!("{} answers with {error}", self.title(*endpoint)), "gets an error".to_owned()];
+                self.begin_in_replica_lane(replica, MarkKind::InstantFault, labels);
             }
             Fault::NodeClock { node, shift_ms } => {
                 let way = if *shift_ms < 0 { "back" } else { "ahead" };
                 let long =
                     format!("the clock of {} jumps {} {way}", self.title(*node), exact_span(shift_ms.unsigned_abs()));
                 self.holds.store_fault = Some("the clock jump");
-                self.begin(self.store_lane(), MarkKind::InstantFault, vec![long, "clock jumps".to_owned()]);
+                self.begin_item(self.store_lane(), MarkKind::InstantFault, vec![long, "clock jumps".to_owned()]);
             }
             Fault::Pause { .. }
             | Fault::Kill { .. }
@@ -105,7 +119,7 @@ impl TimelineReader<'_> {
     }
 
     fn begin_fault_bar(&mut self, fault: &Fault) {
-        self.faults.in_force.push(fault.clone());
+        self.faults.active_faults.push(fault.clone());
         // A standby's link has its primary in the place of a replica.
         let is_of_standby = link_of(fault).is_some_and(|(_, to)| to.primary().is_some());
         let lane = match fault.replica().filter(|_| !is_of_standby) {
@@ -118,37 +132,39 @@ impl TimelineReader<'_> {
             Fault::Failover { .. } => self.holds.store_fault = Some("the failover"),
             _ => {}
         }
-        let is_alike = |other: &FaultBar| {
-            let is_recent =
-                self.now_ms.abs_diff(other.bar.since_ms) <= TOGETHER_MS && other.in_force == other.all.len();
-            let is_same_way = match (&other.all[0], fault) {
+        let can_share_bar = |other: &FaultBar| {
+            let is_recent = self.now_ms.abs_diff(other.bar.since_ms) <= SHARED_BAR_WINDOW_MS
+                && other.active_count == other.faults.len();
+            let is_same_kind = match (&other.faults[0], fault) {
                 (Fault::Hold { direction: one, .. }, Fault::Hold { direction, .. }) => one == direction,
                 (one, _) => discriminant(one) == discriminant(fault),
             };
-            other.bar.lane == lane && link_of(fault).is_some() && is_same_way && is_recent
+            other.bar.lane == lane && link_of(fault).is_some() && is_same_kind && is_recent
         };
-        match self.faults.bars.iter().position(is_alike) {
+        match self.faults.bars.iter().position(can_share_bar) {
             Some(index) => {
                 let mut fault_bar = self.faults.bars.remove(index);
-                fault_bar.all.push(fault.clone());
-                fault_bar.in_force += 1;
-                fault_bar.words = self.fault_words(&fault_bar.all);
-                self.change(&fault_bar.bar, fault_bar.words.clone());
+                fault_bar.faults.push(fault.clone());
+                fault_bar.active_count += 1;
+                fault_bar.words = self.fault_words(&fault_bar.faults);
+                self.change_item(&fault_bar.bar, fault_bar.words.clone());
                 self.faults.bars.push(fault_bar);
             }
             None => {
                 let words = self.fault_words(std::slice::from_ref(fault));
-                let bar = self.begin(lane, MarkKind::Fault, words.clone());
-                self.faults.bars.push(FaultBar { bar, all: vec![fault.clone()], in_force: 1, words });
+                let bar = self.begin_item(lane, MarkKind::Fault, words.clone());
+                self.faults.bars.push(FaultBar { bar, faults: vec![fault.clone()], active_count: 1, words });
             }
         }
     }
 
     fn end_fault(&mut self, fault: &Fault) {
-        self.faults.in_force.retain(|other| other != fault);
-        let Some(index) = self.faults.bars.iter().rposition(|fault_bar| fault_bar.all.contains(fault)) else { return };
-        self.faults.bars[index].in_force -= 1;
-        if self.faults.bars[index].in_force == 0 {
+        self.faults.active_faults.retain(|other| other != fault);
+        let Some(index) = self.faults.bars.iter().rposition(|fault_bar| fault_bar.faults.contains(fault)) else {
+            return;
+        };
+        self.faults.bars[index].active_count -= 1;
+        if self.faults.bars[index].active_count == 0 {
             let FaultBar { bar, mut words, .. } = self.faults.bars.remove(index);
             let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
             if let Some(time) = self.duration(&bar).filter(|_| has_length) {
@@ -164,22 +180,22 @@ impl TimelineReader<'_> {
     }
 
     fn fault_words(&self, faults: &[Fault]) -> Vec<String> {
-        let far = self.far_ends(faults);
+        let far_end = self.far_end_names(faults);
         let (long, short) = match &faults[0] {
             Fault::Cut { endpoint, .. } | Fault::Hold { endpoint, .. } | Fault::Delay { endpoint, .. }
                 if endpoint.primary().is_some() =>
             {
                 ("the standby gets no new writes".to_owned(), "standby lags")
             }
-            Fault::Cut { .. } => (format!("cut off from {far}"), "cut off"),
-            Fault::Delay { ms, .. } => (format!("{} delay to {far}", exact_span(*ms)), "delay"),
+            Fault::Cut { .. } => (format!("cut off from {far_end}"), "cut off"),
+            Fault::Delay { ms, .. } => (format!("{} delay to {far_end}", exact_span(*ms)), "delay"),
             Fault::Hold { direction: Direction::Request, .. } => {
-                (format!("requests to {far} are stuck"), "requests stuck")
+                (format!("requests to {far_end} are stuck"), "requests stuck")
             }
             Fault::Hold { direction: Direction::Reply, .. } => {
-                (format!("replies from {far} are stuck"), "replies stuck")
+                (format!("replies from {far_end} are stuck"), "replies stuck")
             }
-            Fault::LoseReply { .. } => (format!("its next reply from {far} gets lost"), "next reply lost"),
+            Fault::LoseReply { .. } => (format!("its next reply from {far_end} gets lost"), "next reply lost"),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
                 (format!("its clock is {} {side}", exact_span(shift_ms.unsigned_abs())), "wrong clock")
@@ -209,7 +225,7 @@ impl TimelineReader<'_> {
     }
 
     /// Names the stores or the bank at the far ends of some links.
-    fn far_ends(&self, faults: &[Fault]) -> String {
+    fn far_end_names(&self, faults: &[Fault]) -> String {
         let mut ends: Vec<Endpoint> = faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
         // A replica is also cut off from the stores that it does not use.
         let is_used = |end: &Endpoint| *end == Endpoint::Bank || self.config.stores.contains(end);
@@ -240,10 +256,10 @@ impl TimelineReader<'_> {
         if self.timeline.store.is_some() { Lane::Lock } else { Lane::Top }
     }
 
-    fn pause(&mut self, replica: &str) {
+    fn begin_pause(&mut self, replica: &str) {
         if !self.faults.has_fault(replica) {
             let place = self.place_in_job(replica);
-            let bar = self.begin_at(replica, MarkKind::Pause, pause_words(None, place));
+            let bar = self.begin_in_replica_lane(replica, MarkKind::Pause, pause_words(None, place));
             self.faults.pauses.insert(replica.to_owned(), (bar, place));
         }
     }
@@ -256,8 +272,8 @@ impl TimelineReader<'_> {
         }
     }
 
-    fn stop(&mut self, replica: &str, kind: MarkKind, names: Vec<String>) {
-        if self.faults.down.contains_key(replica) {
+    fn stop_replica(&mut self, replica: &str, kind: MarkKind, labels: Vec<String>) {
+        if self.faults.down_bars.contains_key(replica) {
             return;
         }
         self.end_pause(replica);
@@ -266,30 +282,30 @@ impl TimelineReader<'_> {
         if self.config.workload != WorkloadKind::Application {
             self.end_jobs(replica, None);
         }
-        self.begin_at(replica, kind, names);
-        let bar = self.begin_at(replica, MarkKind::Down, words(["down"]));
-        self.faults.down.insert(replica.to_owned(), bar);
+        self.begin_in_replica_lane(replica, kind, labels);
+        let bar = self.begin_in_replica_lane(replica, MarkKind::Down, words(["down"]));
+        self.faults.down_bars.insert(replica.to_owned(), bar);
     }
 
     fn change_process(&mut self, replica: &str, state: ProcessState) {
         match state {
             ProcessState::Started if !self.timeline.replicas.iter().any(|name| name == replica) => {
-                self.begin_at(replica, MarkKind::Note, words(["joins"]));
+                self.begin_in_replica_lane(replica, MarkKind::Note, words(["joins"]));
             }
             ProcessState::Started => {
-                if let Some(bar) = self.faults.down.remove(replica) {
+                if let Some(bar) = self.faults.down_bars.remove(replica) {
                     self.end(&bar, self.duration(&bar).map(|time| format!("down for {time}")).into_iter().collect());
-                    self.begin_at(replica, MarkKind::Note, words(["is up again", "up"]));
+                    self.begin_in_replica_lane(replica, MarkKind::Note, words(["is up again", "up"]));
                 }
             }
-            ProcessState::Stopped => self.pause(replica),
+            ProcessState::Stopped => self.begin_pause(replica),
             ProcessState::Continued => {
                 self.end_pause(replica);
                 self.resume_jobs(replica);
             }
             ProcessState::Gone => {
                 self.end_jobs(replica, None);
-                self.stop(replica, MarkKind::Note, words(["shuts down", "exits"]));
+                self.stop_replica(replica, MarkKind::Note, words(["shuts down", "exits"]));
             }
         }
     }
@@ -301,26 +317,30 @@ impl TimelineReader<'_> {
         match action {
             Action::Drain(drain) => {
                 for name in &drain.replica {
-                    self.begin_at(
+                    self.begin_in_replica_lane(
                         name,
                         MarkKind::InstantFault,
                         words(["a deployment asks it to leave", "asked to leave"]),
                     );
                 }
             }
-            Action::Cancel(names) => {
-                names.iter().for_each(|name| {
-                    _ = self.begin_at(name, MarkKind::InstantFault, words(["its job is cancelled", "cancelled"]))
+            Action::Cancel(labels) => {
+                labels.iter().for_each(|name| {
+                    _ = self.begin_in_replica_lane(
+                        name,
+                        MarkKind::InstantFault,
+                        words(["its job is cancelled", "cancelled"]),
+                    )
                 });
             }
             Action::Sql(_) => {
-                _ = self.begin(self.store_lane(), MarkKind::InstantFault, external_command(Endpoint::Postgres))
+                _ = self.begin_item(self.store_lane(), MarkKind::InstantFault, external_command(Endpoint::Postgres))
             }
             Action::Redis { node, .. } => {
-                _ = self.begin(self.store_lane(), MarkKind::InstantFault, external_command(*node))
+                _ = self.begin_item(self.store_lane(), MarkKind::InstantFault, external_command(*node))
             }
             Action::Node(NodeAction::ScriptFlush(_)) => {
-                self.begin(
+                self.begin_item(
                     self.store_lane(),
                     MarkKind::InstantFault,
                     words(["the cached Lua scripts are gone", "scripts gone"]),
@@ -332,7 +352,7 @@ impl TimelineReader<'_> {
 
     /// The faults that only an application's run has.
     fn handle_note(&mut self, note: &Note) {
-        let (replica, names) = match note {
+        let (replica, labels) = match note {
             Note::Trial { trial } => return self.faults.trial = Some(*trial),
             Note::Strike { strike: Strike::Flush, .. } => (None, words(["Redis loses all its keys", "keys lost"])),
             Note::Strike { replica, .. } => match self.faults.trial {
@@ -353,7 +373,7 @@ impl TimelineReader<'_> {
             _ => return,
         };
         let lane = replica.map_or(Lane::Top, |name| self.lane(name));
-        self.begin(lane, MarkKind::InstantFault, names);
+        self.begin_item(lane, MarkKind::InstantFault, labels);
     }
 }
 

@@ -23,10 +23,11 @@ struct RunningJob {
     attempt: Option<AttemptId>,
     lock: String,
     bar: ItemHandle,
-    unlocked: Option<ItemHandle>,
+    /// The bar of the part in which the job runs without its lock.
+    unlocked_bar: Option<ItemHandle>,
 }
 
-fn collide(one: &str, other: &str) -> bool {
+fn locks_collide(one: &str, other: &str) -> bool {
     Job::of_lock(one).collides(Job::of_lock(other))
 }
 
@@ -36,32 +37,32 @@ impl JobTracker {
     }
 
     pub fn is_without_lock(&self, id: &AttemptId) -> bool {
-        self.running.iter().any(|job| job.attempt.as_ref() == Some(id) && job.unlocked.is_some())
+        self.running.iter().any(|job| job.attempt.as_ref() == Some(id) && job.unlocked_bar.is_some())
     }
 }
 
 impl TimelineReader<'_> {
     pub(super) fn begin_job(&mut self, replica: &str, attempt: Option<&AttemptId>, lock: &str, is_retry: bool) {
         let kind = if is_retry { MarkKind::Retry } else { MarkKind::Job };
-        let bar = self.begin_at(replica, kind, self.job_words(is_retry, None));
+        let bar = self.begin_in_replica_lane(replica, kind, self.job_words(is_retry, None));
         let (replica, lock) = (replica.to_owned(), lock.to_owned());
         let has_lost = self.jobs.lost_locks.contains(&(replica.clone(), lock.clone()));
-        self.jobs.running.push(RunningJob { replica, attempt: attempt.cloned(), lock, bar, unlocked: None });
+        self.jobs.running.push(RunningJob { replica, attempt: attempt.cloned(), lock, bar, unlocked_bar: None });
         if has_lost {
             self.mark_unlocked(self.jobs.running.len() - 1);
         }
-        self.count_jobs();
+        self.update_overlap_bar();
     }
 
     /// Ends the job of an attempt, or else all jobs of the replica.
     pub(super) fn end_jobs(&mut self, replica: &str, attempt: Option<&AttemptId>) {
-        let ends =
+        let should_end =
             |job: &mut RunningJob| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
-        for job in self.jobs.running.extract_if(.., ends).collect::<Vec<_>>() {
-            job.unlocked.iter().for_each(|bar| self.end(bar, Vec::new()));
+        for job in self.jobs.running.extract_if(.., should_end).collect::<Vec<_>>() {
+            job.unlocked_bar.iter().for_each(|bar| self.end(bar, Vec::new()));
             self.end(&job.bar, self.job_words(job.bar.kind == MarkKind::Retry, self.duration(&job.bar)));
         }
-        self.count_jobs();
+        self.update_overlap_bar();
     }
 
     fn job_words(&self, is_retry: bool, duration: Option<String>) -> Vec<String> {
@@ -78,18 +79,21 @@ impl TimelineReader<'_> {
         }
     }
 
-    /// Callers of a lock may both believe that they hold it, without any promise being broken.
-    fn count_jobs(&mut self) {
+    /// Begins, changes or ends the bar that shows several jobs running at once. A lock test has no such bar, because
+    /// two callers may both believe that they hold the lock without any promise being broken.
+    fn update_overlap_bar(&mut self) {
         let count = if self.config.workload == WorkloadKind::Calls { 0 } else { self.jobs.running.len() };
-        let names = || vec![if count == 2 { "two jobs at once".to_owned() } else { format!("{count} jobs at once") }];
+        let labels = || vec![if count == 2 { "two jobs at once".to_owned() } else { format!("{count} jobs at once") }];
         match self.jobs.overlap.take() {
-            None if count > 1 => self.jobs.overlap = Some((self.begin(Lane::Top, MarkKind::Overlap, names()), count)),
+            None if count > 1 => {
+                self.jobs.overlap = Some((self.begin_item(Lane::Top, MarkKind::Overlap, labels()), count))
+            }
             Some((bar, _)) if count < 2 => self.end(&bar, Vec::new()),
-            Some((bar, most)) if count > most => {
-                self.change(&bar, names());
+            Some((bar, max_count)) if count > max_count => {
+                self.change_item(&bar, labels());
                 self.jobs.overlap = Some((bar, count));
             }
-            same => self.jobs.overlap = same,
+            unchanged => self.jobs.overlap = unchanged,
         }
     }
 
@@ -98,7 +102,7 @@ impl TimelineReader<'_> {
         self.jobs.lost_locks.push((replica.to_owned(), lock.to_owned()));
         for index in 0..self.jobs.running.len() {
             let job = &self.jobs.running[index];
-            if job.replica == replica && collide(&job.lock, lock) {
+            if job.replica == replica && locks_collide(&job.lock, lock) {
                 self.mark_unlocked(index);
             }
         }
@@ -109,12 +113,12 @@ impl TimelineReader<'_> {
         self.forget_lost_locks(replica);
         for index in 0..self.jobs.running.len() {
             let job = &mut self.jobs.running[index];
-            if !collide(&job.lock, lock) {
+            if !locks_collide(&job.lock, lock) {
                 continue;
             }
             if job.replica != replica {
                 self.mark_unlocked(index);
-            } else if let Some(bar) = job.unlocked.take() {
+            } else if let Some(bar) = job.unlocked_bar.take() {
                 self.end(&bar, Vec::new());
             }
         }
@@ -127,14 +131,14 @@ impl TimelineReader<'_> {
     /// Under a pause the bar has no room for words, so it gets them when its replica goes on.
     fn mark_unlocked(&mut self, index: usize) {
         let job = &self.jobs.running[index];
-        if job.unlocked.is_none() {
-            let names = if self.faults.is_paused(&job.replica) { Vec::new() } else { words(["without the lock"]) };
+        if job.unlocked_bar.is_none() {
+            let labels = if self.faults.is_paused(&job.replica) { Vec::new() } else { words(["without the lock"]) };
             let lane = job.bar.lane.clone();
             let since_ms = job.bar.since_ms.max(self.now_ms);
-            let mut bar = self.begin(lane, MarkKind::Unlocked, names);
+            let mut bar = self.begin_item(lane, MarkKind::Unlocked, labels);
             bar.since_ms = since_ms;
             self.last_mark().time_ms = since_ms;
-            self.jobs.running[index].unlocked = Some(bar);
+            self.jobs.running[index].unlocked_bar = Some(bar);
         }
     }
 
@@ -142,7 +146,7 @@ impl TimelineReader<'_> {
         for index in 0..self.jobs.running.len() {
             let job = &mut self.jobs.running[index];
             if job.replica == replica
-                && let Some(bar) = job.unlocked.take()
+                && let Some(bar) = job.unlocked_bar.take()
             {
                 self.end(&bar, Vec::new());
                 self.mark_unlocked(index);

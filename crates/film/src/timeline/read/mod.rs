@@ -8,6 +8,9 @@
 //! | `faults` | pauses, crashes, link faults and failing stores |
 //! | `requests` | the payments, renewals and releases that get stuck |
 //! | `calls` | the calls to a user's lock |
+//!
+//! An item is a point or a bar. Its `words` or `labels` are alternative texts, the longest first, of which the drawing
+//! takes one that fits. The lead-in is the earlier events whose effects still show when the timeline begins.
 
 mod attempts;
 mod calls;
@@ -42,7 +45,7 @@ struct TimelineReader<'a> {
     now_ms: i64,
     /// `false` during the lead-in, of which only the bars stay that have not ended.
     is_recording: bool,
-    items: usize,
+    item_count: usize,
     attempts: attempts::AttemptTracker,
     jobs: jobs::JobTracker,
     holds: holds::HoldTracker,
@@ -75,49 +78,50 @@ pub(crate) fn read(
     }
     // How long a script takes to set up its first tick is noise.
     let earliest_ms = if clock.is_scripted { clock.origin_ms } else { i64::MIN };
-    let earlier = reader.end_lead_in();
+    let lead_in_marks = reader.end_lead_in();
     let mut latest_ms = earliest_ms;
     let is_end = |event: &Event| matches!(event.kind, Kind::BrokenOff { .. } | Kind::Ended { .. });
-    let (running, rest) = events.split_at(events.iter().position(|(_, event)| is_end(event)).unwrap_or(events.len()));
-    for ((at_us, event), frame) in running.iter().zip(frames_of(running, frames)) {
+    let (run_events, events_after_end) =
+        events.split_at(events.iter().position(|(_, event)| is_end(event)).unwrap_or(events.len()));
+    for ((at_us, event), frame) in run_events.iter().zip(frame_index_per_event(run_events, frames)) {
         reader.frame = frame;
         latest_ms = clock.ms(*at_us).max(latest_ms);
         reader.apply(latest_ms, event);
     }
     // What happens after the end of a run comes too late for the stage, except for a payment that was on its way.
     reader.frame = frames.len().saturating_sub(1);
-    for (_, event) in rest.iter().filter(|(_, event)| matches!(event.kind, Kind::EffectSettled { .. })) {
+    for (_, event) in events_after_end.iter().filter(|(_, event)| matches!(event.kind, Kind::EffectSettled { .. })) {
         reader.apply(latest_ms, event);
     }
     reader.mark_unpaid(results);
-    reader.finish(earlier)
+    reader.finish(lead_in_marks)
 }
 
 /// The index of the frame that shows each event. A reading that stands just before its reply waits for that.
-fn frames_of(events: &[(u64, &Event)], frames: &[Frame]) -> Vec<usize> {
-    let firsts: BTreeMap<u64, usize> =
+fn frame_index_per_event(events: &[(u64, &Event)], frames: &[Frame]) -> Vec<usize> {
+    let frame_by_seq: BTreeMap<u64, usize> =
         frames.iter().enumerate().rev().map(|(index, frame)| (frame.seq, index)).collect();
     let mut frame = 0;
-    let mut shown = Vec::with_capacity(events.len());
+    let mut frame_indices = Vec::with_capacity(events.len());
     // Time that passes by itself has no frame. What happens after it must not show in the frame before it.
     let mut has_time_passed = false;
     for (_, event) in events {
-        if let Some(first) = firsts.get(&event.seq).filter(|first| **first > frame) {
+        if let Some(first) = frame_by_seq.get(&event.seq).filter(|first| **first > frame) {
             (frame, has_time_passed) = (*first, false);
         }
         has_time_passed |= matches!(event.kind, Kind::TimeRepeated { .. });
-        shown.push(if has_time_passed && frame + 1 < frames.len() { frame + 1 } else { frame });
+        frame_indices.push(if has_time_passed && frame + 1 < frames.len() { frame + 1 } else { frame });
     }
     for index in (1..events.len()).rev() {
         let (at_us, event) = events[index - 1];
         if matches!(event.source, Source::Store(_))
             && events[index].0.abs_diff(at_us) <= 1
-            && !firsts.contains_key(&event.seq)
+            && !frame_by_seq.contains_key(&event.seq)
         {
-            shown[index - 1] = shown[index];
+            frame_indices[index - 1] = frame_indices[index];
         }
     }
-    shown
+    frame_indices
 }
 
 /// Makes the words of a mark.
@@ -151,7 +155,7 @@ impl<'a> TimelineReader<'a> {
             frame: 0,
             now_ms: clock.origin_ms,
             is_recording: false,
-            items: 0,
+            item_count: 0,
             attempts: Default::default(),
             jobs: Default::default(),
             holds: Default::default(),
@@ -180,7 +184,7 @@ impl<'a> TimelineReader<'a> {
                 self.config = StageConfig::of_job(setup, &self.config.schedule, self.config.workload);
                 if self.attempts.has_tick() {
                     let lock = change.strategy.as_ref().map(|name| format!("new lock: {}", lock_title(name)));
-                    self.begin(Lane::Top, MarkKind::Note, lock.into_iter().chain(words(["new set-up"])).collect());
+                    self.begin_item(Lane::Top, MarkKind::Note, lock.into_iter().chain(words(["new set-up"])).collect());
                 }
             }
             Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
@@ -194,11 +198,11 @@ impl<'a> TimelineReader<'a> {
     }
 
     fn set_clock(&mut self, cause: &str, time_ms: i64) {
-        let way = if time_ms < self.timeline.reading_ms(self.now_ms) { "back" } else { "ahead" };
+        let direction = if time_ms < self.timeline.reading_ms(self.now_ms) { "back" } else { "ahead" };
         let time = &time_of_day(time_ms)[..8];
         let time = time.strip_suffix(":00").unwrap_or(time);
-        let names = vec![format!("{cause} {way} to {time}"), format!("{way} to {time}")];
-        self.begin(Lane::Top, MarkKind::ClockSet, names);
+        let labels = vec![format!("{cause} {direction} to {time}"), format!("{direction} to {time}")];
+        self.begin_item(Lane::Top, MarkKind::ClockSet, labels);
         self.last_mark().until_ms = Some(time_ms);
     }
 
@@ -213,22 +217,22 @@ impl<'a> TimelineReader<'a> {
         marks.len()
     }
 
-    /// The first `earlier` marks come from the lead-in, and move up to the first of the others.
-    fn finish(mut self, earlier: usize) -> Timeline {
+    /// The first `lead_in_marks` marks come from the lead-in, and move up to the first of the others.
+    fn finish(mut self, lead_in_marks: usize) -> Timeline {
         let marks = &mut self.timeline.marks;
-        let start_ms = marks.get(earlier).map_or(self.clock.origin_ms, |mark| mark.time_ms);
-        for mark in &mut marks[..earlier] {
+        let start_ms = marks.get(lead_in_marks).map_or(self.clock.origin_ms, |mark| mark.time_ms);
+        for mark in &mut marks[..lead_in_marks] {
             mark.is_earlier = mark.time_ms.saturating_add_unsigned(MIN_LABELLED_MS) <= start_ms;
             mark.time_ms = start_ms;
         }
         marks.iter_mut().for_each(|mark| mark.time_ms = mark.time_ms.max(start_ms));
         marks.sort_by_key(|mark| mark.time_ms);
         let last_ms = marks.iter().rfind(|mark| mark.edge != ItemEdge::Changes).map_or(start_ms, |mark| mark.time_ms);
-        let goes_on = |item: &super::TimelineItem| {
+        let is_open_bar = |item: &super::TimelineItem| {
             matches!(item.kind, MarkKind::Job | MarkKind::Retry | MarkKind::Pause | MarkKind::Wait | MarkKind::Hold)
                 && item.last.is_none()
         };
-        let end_ms = if self.timeline.items().iter().any(goes_on) { self.now_ms } else { self.timeline.end_ms };
+        let end_ms = if self.timeline.items().iter().any(is_open_bar) { self.now_ms } else { self.timeline.end_ms };
         self.timeline.end_ms = end_ms.max(last_ms);
         self.timeline
     }
@@ -242,24 +246,24 @@ impl<'a> TimelineReader<'a> {
     }
 
     /// Adds a point, or begins a bar.
-    fn begin(&mut self, lane: Lane, kind: MarkKind, words: Vec<String>) -> ItemHandle {
-        let handle = ItemHandle { item: self.items, lane, kind, since_ms: self.now_ms };
-        self.items += 1;
-        self.mark(&handle, ItemEdge::Begins, words);
+    fn begin_item(&mut self, lane: Lane, kind: MarkKind, words: Vec<String>) -> ItemHandle {
+        let handle = ItemHandle { item: self.item_count, lane, kind, since_ms: self.now_ms };
+        self.item_count += 1;
+        self.push_mark(&handle, ItemEdge::Begins, words);
         handle
     }
 
-    fn begin_at(&mut self, replica: &str, kind: MarkKind, words: Vec<String>) -> ItemHandle {
+    fn begin_in_replica_lane(&mut self, replica: &str, kind: MarkKind, words: Vec<String>) -> ItemHandle {
         let lane = self.lane(replica);
-        self.begin(lane, kind, words)
+        self.begin_item(lane, kind, words)
     }
 
-    fn change(&mut self, handle: &ItemHandle, words: Vec<String>) {
-        self.mark(handle, ItemEdge::Changes, words);
+    fn change_item(&mut self, handle: &ItemHandle, words: Vec<String>) {
+        self.push_mark(handle, ItemEdge::Changes, words);
     }
 
     fn end(&mut self, handle: &ItemHandle, words: Vec<String>) {
-        self.mark(handle, ItemEdge::Ends, words);
+        self.push_mark(handle, ItemEdge::Ends, words);
     }
 
     /// How long a bar has lasted, if that is worth naming. Tenths of a second would differ from run to run.
@@ -272,7 +276,7 @@ impl<'a> TimelineReader<'a> {
         })
     }
 
-    fn mark(&mut self, handle: &ItemHandle, edge: ItemEdge, words: Vec<String>) {
+    fn push_mark(&mut self, handle: &ItemHandle, edge: ItemEdge, words: Vec<String>) {
         self.timeline.marks.push(Mark {
             seq: self.seq,
             frame: self.frame,
@@ -294,7 +298,7 @@ impl<'a> TimelineReader<'a> {
     }
 
     /// Makes marks at an earlier time, for something that the lab has learnt only now.
-    fn at_time(&mut self, time_ms: i64, make: impl FnOnce(&mut Self)) {
+    fn backdated(&mut self, time_ms: i64, make: impl FnOnce(&mut Self)) {
         let now_ms = self.now_ms;
         self.now_ms = time_ms.min(now_ms);
         make(self);

@@ -13,48 +13,48 @@ use crate::timeline::MarkKind;
 
 #[derive(Default)]
 pub(super) struct RequestTracker {
-    /// What has been marked as stuck. A replica that tries again gets no second mark.
-    stuck: BTreeSet<(AttemptId, &'static str)>,
+    /// The attempt and the kind of each request that has a mark. A replica that tries again gets no second mark.
+    marked_as_stuck: BTreeSet<(AttemptId, &'static str)>,
     /// When each replica's latest renewal was answered. `None` while it is on its way.
-    renewals: BTreeMap<String, Option<i64>>,
+    renewal_answered_ms: BTreeMap<String, Option<i64>>,
 }
 
 impl RequestTracker {
     /// The replica whose renewal can have arrived since then, if there is exactly one.
     pub fn only_renewer(&self, since_ms: i64) -> Option<&str> {
-        let mut recent = self.renewals.iter().filter(|(_, ms)| ms.is_none_or(|ms| ms >= since_ms));
-        let (replica, _) = recent.next()?;
-        recent.next().is_none().then_some(replica)
+        let mut renewers = self.renewal_answered_ms.iter().filter(|(_, ms)| ms.is_none_or(|ms| ms >= since_ms));
+        let (replica, _) = renewers.next()?;
+        renewers.next().is_none().then_some(replica)
     }
 }
 
 impl TimelineReader<'_> {
     pub(super) fn handle_request_event(&mut self, event: &Event) {
         let Some(id) = event.kind.attempt().filter(|_| self.config.workload == WorkloadKind::Jobs) else { return };
-        let is_blocked = |to: &Endpoint| blocks(&self.faults.in_force, &id.replica, *to, Direction::Request);
+        let is_blocked = |to: &Endpoint| blocks(&self.faults.active_faults, &id.replica, *to, Direction::Request);
         // A quorum lock can do without some of its nodes.
         let is_cut_off = |to: &Endpoint| is_blocked(to) && self.config.stores.iter().all(is_blocked);
-        let stuck = match &event.kind {
+        let stuck_request = match &event.kind {
             Kind::EffectSent { within: None, .. } => is_blocked(&Endpoint::Bank).then_some("payment"),
             Kind::Sent { command, .. } if command.name == CommandName::Release => {
                 is_cut_off(&command.to).then_some("release")
             }
             Kind::Sent { command, .. } if command.name == CommandName::Renew => {
-                self.requests.renewals.insert(id.replica.clone(), None);
+                self.requests.renewal_answered_ms.insert(id.replica.clone(), None);
                 // A skip can put a renewal off until its lease has ended. It is then not the reason for that.
                 (is_cut_off(&command.to) && !self.jobs.is_without_lock(id)).then_some("renewal")
             }
             Kind::Answered { name, .. } if *name == CommandName::Renew => {
-                self.requests.renewals.insert(id.replica.clone(), Some(self.now_ms));
+                self.requests.renewal_answered_ms.insert(id.replica.clone(), Some(self.now_ms));
                 None
             }
             _ => None,
         };
-        if let Some(request) = stuck
-            && self.requests.stuck.insert((id.clone(), request))
+        if let Some(request) = stuck_request
+            && self.requests.marked_as_stuck.insert((id.clone(), request))
         {
-            let names = vec![format!("its {request} gets stuck"), format!("{request} stuck")];
-            self.begin_at(&id.replica, MarkKind::Note, names);
+            let labels = vec![format!("its {request} gets stuck"), format!("{request} stuck")];
+            self.begin_in_replica_lane(&id.replica, MarkKind::Note, labels);
         }
     }
 }
