@@ -1,5 +1,7 @@
 //! The table of `aegis serve --app`: the latest result of each fault, and the runs that are under way. All visitors see
 //! the same table. It also shows the results of `aegis app test`, and its own runs are stored like any other.
+//!
+//! A `Trial` is one fault that an application is tested under.
 
 pub mod recorded;
 
@@ -34,7 +36,7 @@ pub struct AppResultsTable {
     application: Application,
     state: Mutex<TableState>,
     /// The time and size of each recorded run's file when it was last read.
-    read_files: Mutex<BTreeMap<Trial, Option<(SystemTime, u64)>>>,
+    file_versions: Mutex<BTreeMap<Trial, Option<(SystemTime, u64)>>>,
     closing: CancellationToken,
     tasks: TaskTracker,
 }
@@ -42,12 +44,13 @@ pub struct AppResultsTable {
 #[derive(Default)]
 struct TableState {
     verdicts: BTreeMap<Trial, AppVerdict>,
-    runs: BTreeMap<Trial, String>,
+    /// The stored run of each result that was measured on this page.
+    run_ids: BTreeMap<Trial, String>,
     recorded: BTreeMap<Trial, RecordedResult>,
     /// When the run behind each result ended.
-    ended: BTreeMap<Trial, SystemTime>,
+    ended_at: BTreeMap<Trial, SystemTime>,
     /// When the latest test began, on the page or in a terminal.
-    latest_test: Option<SystemTime>,
+    latest_test_began_at: Option<SystemTime>,
     running: BTreeSet<Trial>,
     /// Why the latest runs could not begin.
     problem: Option<String>,
@@ -61,15 +64,15 @@ impl TableState {
 
     fn forget(&mut self, trial: Trial) {
         self.verdicts.remove(&trial);
-        self.runs.remove(&trial);
+        self.run_ids.remove(&trial);
         self.recorded.remove(&trial);
-        self.ended.remove(&trial);
+        self.ended_at.remove(&trial);
     }
 
     /// The lab cannot tell whether the application has changed between two tests, so it names the older results.
     fn outdated_notice(&self) -> Option<String> {
-        let earlier = self.ended.iter().filter(|(_, ended)| Some(**ended) < self.latest_test);
-        let names = Vec::from_iter(earlier.map(|(trial, _)| trial.name())).join(", ");
+        let outdated = self.ended_at.iter().filter(|(_, ended)| Some(**ended) < self.latest_test_began_at);
+        let names = Vec::from_iter(outdated.map(|(trial, _)| trial.name())).join(", ");
         if names.is_empty() || !self.running.is_empty() {
             return None;
         }
@@ -123,8 +126,8 @@ fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option
     let history = History::of(events.iter().map(|event| &**event))?;
     let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
     let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();
-    let is_same = history.profile == application.profile && setup.replicas.len() == application.replicas;
-    (is_same && history.trial == trial)
+    let has_same_settings = history.profile == application.profile && setup.replicas.len() == application.replicas;
+    (has_same_settings && history.trial == trial)
         .then(|| (with_caveats(AppVerdict::of(&history), &history), RecordedResult { stem, time }))
 }
 
@@ -149,7 +152,7 @@ impl AppResultsTable {
             archive,
             application,
             state: Mutex::new(state),
-            read_files: Mutex::default(),
+            file_versions: Mutex::default(),
             closing: CancellationToken::new(),
             tasks: TaskTracker::new(),
         })
@@ -168,7 +171,7 @@ impl AppResultsTable {
             trials.insert(Trial::Healthy);
             state.running.clone_from(&trials);
             state.problem = None;
-            state.latest_test = Some(SystemTime::now());
+            state.latest_test_began_at = Some(SystemTime::now());
             self.tasks.spawn(self.clone().run(trials, learner));
         }
         Ok(())
@@ -201,9 +204,9 @@ impl AppResultsTable {
         };
         let mut state = self.state.lock();
         state.forget(trial);
-        state.ended.insert(trial, SystemTime::now());
+        state.ended_at.insert(trial, SystemTime::now());
         match saved {
-            Some(Ok(run)) => _ = state.runs.insert(trial, run),
+            Some(Ok(run)) => _ = state.run_ids.insert(trial, run),
             Some(Err(error)) => {
                 state.problem = Some(format!("The run of {} could not be stored: {error}", trial.name()))
             }
@@ -215,12 +218,12 @@ impl AppResultsTable {
 
     /// Takes over what `aegis app test` has recorded since the last call.
     fn read_new_results(&self) {
-        let mut read_files = self.read_files.lock();
+        let mut file_versions = self.file_versions.lock();
         let folder = default_folder(&self.lab);
         for trial in Trial::every().filter(|trial| self.application.not_applicable(*trial).is_none()) {
             let file = folder.join(format!("{}.json", run_name(&self.application, trial)));
             let version = time_and_size(&file);
-            if read_files.insert(trial, version) == Some(version) {
+            if file_versions.insert(trial, version) == Some(version) {
                 continue;
             }
             let result = read_recorded(&file, &self.application, trial);
@@ -228,18 +231,18 @@ impl AppResultsTable {
             if state.recorded.contains_key(&trial) {
                 state.forget(trial);
             }
-            if let (Some((ended, _)), Some((verdict, recorded))) = (version, result)
-                && state.ended.get(&trial).is_none_or(|other| *other < ended)
+            if let (Some((modified_at, _)), Some((verdict, recorded))) = (version, result)
+                && state.ended_at.get(&trial).is_none_or(|known_end| *known_end < modified_at)
             {
                 state.forget(trial);
                 state.add(trial, verdict);
                 state.recorded.insert(trial, recorded);
-                state.ended.insert(trial, ended);
+                state.ended_at.insert(trial, modified_at);
             }
         }
         let began = time_and_size(&start_marker_file(&folder, &self.application)).map(|(time, _)| time);
         let mut state = self.state.lock();
-        state.latest_test = state.latest_test.max(began);
+        state.latest_test_began_at = state.latest_test_began_at.max(began);
     }
 
     /// Blocks while it reads and judges new recorded runs.
@@ -252,14 +255,14 @@ impl AppResultsTable {
             applies: self.application.not_applicable(trial).is_none(),
             is_running: state.running.contains(&trial),
             shown: state.verdicts.get(&trial).map(AppResult::of),
-            run: state.runs.get(&trial).cloned(),
+            run: state.run_ids.get(&trial).cloned(),
             recorded: state.recorded.get(&trial).cloned(),
         };
         // The faults of `--thorough` appear once the command has tried them.
         let is_shown = |trial: &Trial| {
             Trial::ALL.contains(trial)
                 || state.running.contains(trial)
-                || state.runs.contains_key(trial)
+                || state.run_ids.contains_key(trial)
                 || state.recorded.contains_key(trial)
         };
         let advice = AppAdvice::of(&state.verdicts, &self.application.profile, self.application.replicas, "");

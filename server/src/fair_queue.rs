@@ -31,11 +31,11 @@ pub struct Ticket {
 #[derive(Default)]
 struct QueueState {
     permits: usize,
-    taken: usize,
-    last_number: u64,
+    taken_permits: usize,
+    last_ticket_number: u64,
     waiting: BTreeMap<u64, Waiter>,
-    /// The learners who have had their turn in this round.
-    served: BTreeSet<String>,
+    /// The learners who have had their turn in the current round.
+    served_this_round: BTreeSet<String>,
 }
 
 struct Waiter {
@@ -62,8 +62,8 @@ impl FairQueue {
             Permits::One => 1,
             Permits::All => queue.permits,
         };
-        queue.last_number += 1;
-        let number = queue.last_number;
+        queue.last_ticket_number += 1;
+        let number = queue.last_ticket_number;
         let (sender, has_turn) = watch::channel(false);
         queue.waiting.insert(number, Waiter { learner: learner.to_owned(), permits, has_turn: sender });
         queue.admit();
@@ -74,16 +74,16 @@ impl FairQueue {
 impl QueueState {
     /// Gives out permits until the next job does not fit. Smaller jobs do not pass it, or it might wait for ever.
     fn admit(&mut self) {
-        while self.taken < self.permits
+        while self.taken_permits < self.permits
             && let Some((_, number)) = self.ranks().min()
-            && self.taken + self.waiting[&number].permits <= self.permits
+            && self.taken_permits + self.waiting[&number].permits <= self.permits
             && let Some(waiter) = self.waiting.remove(&number)
         {
-            if self.served.contains(&waiter.learner) {
-                self.served.clear();
+            if self.served_this_round.contains(&waiter.learner) {
+                self.served_this_round.clear();
             }
-            self.served.insert(waiter.learner);
-            self.taken += waiter.permits;
+            self.served_this_round.insert(waiter.learner);
+            self.taken_permits += waiter.permits;
             waiter.has_turn.send_replace(true);
         }
     }
@@ -92,8 +92,8 @@ impl QueueState {
     fn ranks(&self) -> impl Iterator<Item = (usize, u64)> {
         let mut rounds = BTreeMap::new();
         self.waiting.iter().map(move |(number, Waiter { learner, .. })| {
-            let first = usize::from(self.served.contains(learner));
-            (*rounds.entry(learner).and_modify(|round| *round += 1).or_insert(first), *number)
+            let first_round = usize::from(self.served_this_round.contains(learner));
+            (*rounds.entry(learner).and_modify(|round| *round += 1).or_insert(first_round), *number)
         })
     }
 }
@@ -108,8 +108,8 @@ impl Ticket {
     /// The job's position among those that wait, from 1. `None` once it has its permits.
     pub fn position(&self) -> Option<usize> {
         let queue = self.fair_queue.0.lock();
-        let own = queue.ranks().find(|(_, number)| *number == self.number)?;
-        Some(queue.ranks().filter(|rank| *rank <= own).count())
+        let own_rank = queue.ranks().find(|(_, number)| *number == self.number)?;
+        Some(queue.ranks().filter(|rank| *rank <= own_rank).count())
     }
 }
 
@@ -117,7 +117,7 @@ impl Drop for Ticket {
     fn drop(&mut self) {
         let mut queue = self.fair_queue.0.lock();
         if queue.waiting.remove(&self.number).is_none() {
-            queue.taken -= self.permits;
+            queue.taken_permits -= self.permits;
         }
         queue.admit();
     }
@@ -129,14 +129,14 @@ pub struct LearnerLocks(Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>);
 
 impl LearnerLocks {
     pub fn lock(&self, learner: &str) -> impl Future<Output = OwnedMutexGuard<()>> + use<> {
-        self.of(learner).lock_owned()
+        self.mutex_of(learner).lock_owned()
     }
 
     pub fn try_lock(&self, learner: &str) -> Option<OwnedMutexGuard<()>> {
-        self.of(learner).try_lock_owned().ok()
+        self.mutex_of(learner).try_lock_owned().ok()
     }
 
-    fn of(&self, learner: &str) -> Arc<tokio::sync::Mutex<()>> {
+    fn mutex_of(&self, learner: &str) -> Arc<tokio::sync::Mutex<()>> {
         let mut locks = self.0.lock();
         locks.retain(|_, lock| Arc::strong_count(lock) > 1);
         locks.entry(learner.to_owned()).or_default().clone()

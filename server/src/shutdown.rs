@@ -31,7 +31,7 @@ impl Shutdown {
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.terminate.recv() => {}
-            _ = hung_up(&mut self.hang_up) => {}
+            _ = wait_for_hang_up(&mut self.hang_up) => {}
         }
     }
 
@@ -45,7 +45,7 @@ impl Shutdown {
     }
 }
 
-async fn hung_up(signal: &mut Option<Signal>) -> Option<()> {
+async fn wait_for_hang_up(signal: &mut Option<Signal>) -> Option<()> {
     match signal {
         Some(signal) => signal.recv().await,
         None => std::future::pending().await,
@@ -53,8 +53,8 @@ async fn hung_up(signal: &mut Option<Signal>) -> Option<()> {
 }
 
 /// Returns a token that is cancelled by the first shutdown signal. A second signal exits at once with the code
-/// `forced`, and leaves it to the warden to kill the stores and replicas.
-pub fn cancel_on_signal(forced: u8) -> io::Result<CancellationToken> {
+/// `forced_exit_code`, and leaves it to the warden to kill the stores and replicas.
+pub fn cancel_on_signal(forced_exit_code: u8) -> io::Result<CancellationToken> {
     let mut signals = Shutdown::listen()?;
     let token = CancellationToken::new();
     let cancel = token.clone();
@@ -63,7 +63,7 @@ pub fn cancel_on_signal(forced: u8) -> io::Result<CancellationToken> {
         output::error("stopping ... (press Ctrl-C again to stop at once)");
         cancel.cancel();
         signals.forced().await;
-        std::process::exit(forced.into());
+        std::process::exit(forced_exit_code.into());
     });
     Ok(token)
 }

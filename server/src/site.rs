@@ -14,14 +14,14 @@ use crate::cargo_leptos::CARGO_LEPTOS;
 static EMBEDDED: OnceLock<&Dir<'_>> = OnceLock::new();
 
 /// The output folder of the frontend build, relative to the checkout.
-const BUILT: &str = "target/site";
+const BUILD_DIR: &str = "target/site";
 /// The modification time of this file is the start of that build (see `scripts/lib/bundle.sh`).
-const STAMP: &str = "target/site.stamp";
+const BUILD_STAMP_FILE: &str = "target/site.stamp";
 /// The files and folders that the page is made from, one on each line.
-const SOURCES: &str = include_str!("../../frontend/sources.txt");
+const SOURCE_PATHS: &str = include_str!("../../frontend/sources.txt");
 
 /// The files that every page needs.
-const REQUIRED: [&str; 3] = ["pkg/aegis.js", "pkg/aegis.wasm", "pkg/aegis.css"];
+const REQUIRED_FILES: [&str; 3] = ["pkg/aegis.js", "pkg/aegis.wasm", "pkg/aegis.css"];
 
 /// Registers the assets that are embedded in the binary. A plain `cargo build` has none.
 pub fn set_embedded(files: &'static Dir<'static>) {
@@ -45,7 +45,7 @@ impl Site {
         }
         match (folder, EMBEDDED.get()) {
             (Some(folder), _) => Site::Folder(folder.to_owned()),
-            (None, Some(files)) if REQUIRED.iter().all(|file| files.contains(file)) => Site::Embedded(files),
+            (None, Some(files)) if REQUIRED_FILES.iter().all(|file| files.contains(file)) => Site::Embedded(files),
             (None, _) => Site::Checkout(Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("")),
         }
     }
@@ -56,10 +56,10 @@ impl Site {
             Site::Embedded(_) => None,
             Site::Folder(folder) => Some(format!(
                 "the file {missing} is missing from {folder}, so the web pages will not work. Correct or unset AEGIS_SITE",
-                missing = missing_from(folder)?,
+                missing = first_missing_file(folder)?,
                 folder = folder.display()
             )),
-            Site::Checkout(root) if is_current(root) => None,
+            Site::Checkout(root) if is_build_current(root) => None,
             Site::Checkout(_) => Some(
                 "the web page is missing or older than its sources. Build it with: scripts/build --page".to_owned(),
             ),
@@ -70,7 +70,7 @@ impl Site {
     pub fn open(self, new_folder: PathBuf) -> io::Result<PathBuf> {
         match self {
             Site::Folder(folder) => Ok(folder),
-            Site::Checkout(root) => Ok(root.join(BUILT)),
+            Site::Checkout(root) => Ok(root.join(BUILD_DIR)),
             Site::Embedded(files) => {
                 std::fs::create_dir_all(&new_folder)?;
                 files.extract(&new_folder)?;
@@ -80,13 +80,14 @@ impl Site {
     }
 }
 
-fn missing_from(folder: &Path) -> Option<&'static str> {
-    REQUIRED.into_iter().find(|file| !folder.join(file).is_file())
+fn first_missing_file(folder: &Path) -> Option<&'static str> {
+    REQUIRED_FILES.into_iter().find(|file| !folder.join(file).is_file())
 }
 
-fn is_current(root: &Path) -> bool {
-    let Some(built) = modified(&root.join(STAMP)) else { return false };
-    missing_from(&root.join(BUILT)).is_none() && !SOURCES.lines().any(|source| has_changed(&root.join(source), built))
+fn is_build_current(root: &Path) -> bool {
+    let Some(built) = modified(&root.join(BUILD_STAMP_FILE)) else { return false };
+    first_missing_file(&root.join(BUILD_DIR)).is_none()
+        && !SOURCE_PATHS.lines().any(|source| has_changed(&root.join(source), built))
 }
 
 /// Leaves out hidden files in folders, such as the swap files of editors.
@@ -108,7 +109,7 @@ impl fmt::Display for Site {
         match self {
             Site::Embedded(_) => f.write_str("part of the program"),
             Site::Folder(folder) => write!(f, "in {}", folder.display()),
-            Site::Checkout(root) => write!(f, "in {}", root.join(BUILT).display()),
+            Site::Checkout(root) => write!(f, "in {}", root.join(BUILD_DIR).display()),
         }
     }
 }
@@ -129,10 +130,10 @@ mod tests {
             File::create(path).unwrap().set_modified(SystemTime::now() + Duration::from_hours(hours_ahead)).unwrap();
         };
         let site = Site::Checkout(root.path().to_owned());
-        write(STAMP, 1);
+        write(BUILD_STAMP_FILE, 1);
         assert!(site.problem().unwrap().ends_with("scripts/build --page"));
-        for file in REQUIRED {
-            write(&format!("{BUILT}/{file}"), 1);
+        for file in REQUIRED_FILES {
+            write(&format!("{BUILD_DIR}/{file}"), 1);
         }
         write("app/src/ui/frame.rs", 0);
         write("app/src/ui/.frame.rs.swp", 2);
@@ -145,7 +146,7 @@ mod tests {
     #[test]
     fn every_source_of_the_page_exists() {
         let Site::Checkout(root) = Site::find(None) else { panic!("the library embeds no page") };
-        for source in SOURCES.lines() {
+        for source in SOURCE_PATHS.lines() {
             assert!(root.join(source).exists(), "frontend/sources.txt names {source}");
         }
     }

@@ -21,20 +21,22 @@ use sha2::{Digest, Sha256};
 pub static APPLICATIONS: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/schedulers");
 static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/recorded");
 /// More commands and lines of output than this never fit into the bytes that a recorded run may take.
-const MAX_DETAILS: usize = 1000;
+const MAX_DETAIL_EVENTS: usize = 1000;
 
-pub static TESTED: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
-    ExampleSet::Gallery.tested(APPLICATIONS.dirs().filter_map(|folder| {
+pub static GALLERY_APPS: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
+    ExampleSet::Gallery.recorded_apps(APPLICATIONS.dirs().filter_map(|folder| {
         let manifest = folder.get_file(folder.path().join(manifest::FILE))?.contents_utf8()?;
         Some((folder.path().to_str()?.to_owned(), Manifest::parse(manifest).ok()?))
     }))
 });
 
 static RECIPES: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
-    ExampleSet::Recipes.tested(RecipeVariant::all().filter(|form| form.is_measured()).filter_map(|form| {
-        let manifest = form.files().into_iter().find(|file| file.path == manifest::FILE)?;
-        Some((form.name(), Manifest::parse(&manifest.text).ok()?))
-    }))
+    ExampleSet::Recipes.recorded_apps(RecipeVariant::all().filter(|variant| variant.is_measured()).filter_map(
+        |variant| {
+            let manifest = variant.files().into_iter().find(|file| file.path == manifest::FILE)?;
+            Some((variant.name(), Manifest::parse(&manifest.text).ok()?))
+        },
+    ))
 });
 
 /// The applications whose results share a file.
@@ -66,26 +68,26 @@ impl ExampleSet {
         serde_json::from_slice(RECORDED.get_file(self.file()).map(|file| file.contents()).unwrap_or_default())
     }
 
-    fn tested(self, applications: impl Iterator<Item = (String, Manifest)>) -> Vec<RecordedApp> {
+    fn recorded_apps(self, applications: impl Iterator<Item = (String, Manifest)>) -> Vec<RecordedApp> {
         let mut gallery = self.results().unwrap_or_default();
-        let tested = |(name, manifest): (String, Manifest)| RecordedApp {
+        let recorded_app = |(name, manifest): (String, Manifest)| RecordedApp {
             profile: manifest.profile,
             results: gallery.remove(&name).unwrap_or_default(),
-            runs: Trial::every().filter(|trial| packed(&name, *trial).is_some()).collect(),
+            runs: Trial::every().filter(|trial| packed_run(&name, *trial).is_some()).collect(),
             name,
         };
-        applications.map(tested).collect()
+        applications.map(recorded_app).collect()
     }
 }
 
 /// An application of the gallery, or a recipe that is measured.
 pub fn find(name: &str) -> Option<&'static RecordedApp> {
-    TESTED.iter().chain(RECIPES.iter()).find(|tested| tested.name == name)
+    GALLERY_APPS.iter().chain(RECIPES.iter()).find(|tested| tested.name == name)
 }
 
 /// The SHA-256 of the paths and texts of a recipe's files.
-pub fn digest(form: RecipeVariant) -> String {
-    let parts: Vec<String> = form.files().into_iter().flat_map(|file| [file.path.to_owned(), file.text]).collect();
+pub fn digest(variant: RecipeVariant) -> String {
+    let parts: Vec<String> = variant.files().into_iter().flat_map(|file| [file.path.to_owned(), file.text]).collect();
     hex::encode(Sha256::digest(parts.join("\0")))
 }
 
@@ -94,7 +96,7 @@ pub fn run_file(results: &Path, name: &str, trial: Trial) -> PathBuf {
     results.with_extension("runs").join(name).join(format!("{}.json.gz", trial.name()))
 }
 
-pub fn packed(name: &str, trial: Trial) -> Option<&'static [u8]> {
+pub fn packed_run(name: &str, trial: Trial) -> Option<&'static [u8]> {
     let file = |set: ExampleSet| RECORDED.get_file(run_file(set.file(), name, trial));
     Some(file(ExampleSet::Gallery).or_else(|| file(ExampleSet::Recipes))?.contents())
 }
@@ -102,18 +104,18 @@ pub fn packed(name: &str, trial: Trial) -> Option<&'static [u8]> {
 /// Compresses the longest excerpt of a run that fits into `max_bytes` bytes. `redact` gets its JSON first.
 pub fn pack(events: &[Arc<Event>], max_bytes: usize, redact: impl Fn(String) -> String) -> io::Result<Vec<u8>> {
     let log: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
-    let mut details = MAX_DETAILS;
+    let mut max_details = MAX_DETAIL_EVENTS;
     loop {
         // The numbers follow from the order, and would compress badly.
         let kept: Vec<Event> =
-            excerpt::cut(&log, details).into_iter().map(|event| Event { seq: 0, ..event.clone() }).collect();
+            excerpt::cut(&log, max_details).into_iter().map(|event| Event { seq: 0, ..event.clone() }).collect();
         let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
         encoder.write_all(redact(serde_json::to_string(&kept)?).as_bytes())?;
         let bytes = encoder.finish()?;
-        if bytes.len() <= max_bytes || details == 0 {
+        if bytes.len() <= max_bytes || max_details == 0 {
             return Ok(bytes);
         }
-        details = details * 2 / 3;
+        max_details = max_details * 2 / 3;
     }
 }
 
@@ -140,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_tick_that_was_paid_is_not_shown_as_never_paid() {
-        let grid = systems::grid(&TESTED, None);
+        let grid = systems::grid(&GALLERY_APPS, None);
         let skips_only_later = |name| {
             let (row, column) = grid.position(name).unwrap();
             grid.columns[column].cells[row].skips_only_later
@@ -151,7 +153,7 @@ mod tests {
 
     #[test]
     fn each_application_has_a_column_and_each_result_an_application() {
-        assert_eq!(systems::grid(&TESTED, None).columns.len(), APPLICATIONS.dirs().count());
+        assert_eq!(systems::grid(&GALLERY_APPS, None).columns.len(), APPLICATIONS.dirs().count());
         assert!(ExampleSet::Gallery.results().unwrap().keys().all(|name| APPLICATIONS.contains(name)));
         assert!(ExampleSet::Recipes.results().unwrap().keys().all(|name| find(name).is_some()));
     }
@@ -160,9 +162,9 @@ mod tests {
     fn each_recorded_run_proves_its_result_and_all_fit_the_limit() {
         let mut total = 0;
         let mut invented = Vec::new();
-        for RecordedApp { name, results, runs, profile } in TESTED.iter().chain(RECIPES.iter()) {
+        for RecordedApp { name, results, runs, profile } in GALLERY_APPS.iter().chain(RECIPES.iter()) {
             for &trial in runs {
-                let bytes = packed(name, trial).unwrap();
+                let bytes = packed_run(name, trial).unwrap();
                 total += bytes.len();
                 let text = io::read_to_string(GzDecoder::new(bytes)).unwrap();
                 assert!(!text.contains("/home/") && !text.contains("/root/"), "{name} under {trial:?} names a home");
@@ -181,7 +183,7 @@ mod tests {
 
     #[test]
     fn each_run_opens_on_the_outcome_of_its_cell_which_is_good_only_if_it_passes() {
-        for RecordedApp { name, results, runs, .. } in TESTED.iter() {
+        for RecordedApp { name, results, runs, .. } in GALLERY_APPS.iter() {
             for &trial in runs {
                 let verdict = results.get(trial).unwrap().verdict;
                 let outcome = verdict.outcome.as_ref().map(|summary| summary.outcome);
@@ -191,7 +193,7 @@ mod tests {
                     "{name} under {trial:?}"
                 );
                 let log: Vec<Event> =
-                    unpack(packed(name, trial).unwrap()).unwrap().into_iter().map(Arc::unwrap_or_clone).collect();
+                    unpack(packed_run(name, trial).unwrap()).unwrap().into_iter().map(Arc::unwrap_or_clone).collect();
                 let initial_frame: InitialFrame =
                     serde_json::from_str(&RunPage::new(String::new(), &log, false, false).initial_frame).unwrap();
                 let opened = match initial_frame.outcome_line.unwrap().result {
@@ -239,7 +241,7 @@ mod tests {
     #[test]
     fn no_recorded_result_is_missing_outdated_or_inconclusive() {
         for (set, command, all) in
-            [(ExampleSet::Gallery, "gallery", &*TESTED), (ExampleSet::Recipes, "recipes", &*RECIPES)]
+            [(ExampleSet::Gallery, "gallery", &*GALLERY_APPS), (ExampleSet::Recipes, "recipes", &*RECIPES)]
         {
             let mut open = Vec::new();
             for tested in all {
@@ -259,9 +261,10 @@ mod tests {
 
     #[test]
     fn no_recipe_has_changed_since_its_measurement() {
-        let has_changed = |form: &RecipeVariant| find(&form.name()).unwrap().results.digest != Some(digest(*form));
+        let has_changed =
+            |variant: &RecipeVariant| find(&variant.name()).unwrap().results.digest != Some(digest(*variant));
         let changed: Vec<_> = RecipeVariant::all()
-            .filter(|form| form.is_measured())
+            .filter(|variant| variant.is_measured())
             .filter(has_changed)
             .map(RecipeVariant::name)
             .collect();

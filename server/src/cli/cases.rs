@@ -36,8 +36,8 @@ pub fn main(args: &Args) -> ExitCode {
             return ExitCode::from(3);
         }
     };
-    let caught = caught(&scenarios);
-    output::line(if args.json { json(&caught).to_string() } else { markdown(&caught) }.trim_end());
+    let detected = detected_variants(&scenarios);
+    output::line(if args.json { json(&detected).to_string() } else { markdown(&detected) }.trim_end());
     ExitCode::SUCCESS
 }
 
@@ -62,13 +62,13 @@ pub struct DetectedVariant<'a> {
     /// `BROKEN_PARTS`.
     pub variant: String,
     /// How the variant differs from the correct strategy.
-    pub text: &'static str,
+    pub difference: &'static str,
     /// The scenarios that detect this variant. Each is a `NAME.toml` whose counterpart `NAME-wrong.toml` runs the
     /// variant.
-    pub by: Vec<&'a Scenario>,
+    pub detected_by: Vec<&'a Scenario>,
 }
 
-pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
+pub fn detected_variants(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
     let variants = |info: &'static StrategyInfo| {
         let broken = info.variants.iter().filter(|variant| variant.broken);
         broken.map(move |variant| (format!("{}/{}", info.name, variant.name), variant.text))
@@ -76,38 +76,41 @@ pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
     let parts = BROKEN_PARTS.iter().map(|part| (part.name.to_owned(), part.text));
     let all = strategy::ALL.iter().copied().flat_map(variants).chain(parts);
     all.map(|(variant, text)| {
-        let has_wrong = |right: &&Scenario| {
-            let wrong = format!("{}{WRONG_SUFFIX}", right.name);
-            scenarios.iter().any(|scenario| scenario.name == wrong && broken(scenario).contains(&variant))
+        let detects_variant = |correct: &&Scenario| {
+            let wrong_name = format!("{}{WRONG_SUFFIX}", correct.name);
+            scenarios
+                .iter()
+                .any(|scenario| scenario.name == wrong_name && selected_variants(scenario).contains(&variant))
         };
-        DetectedVariant { by: scenarios.iter().filter(has_wrong).collect(), variant, text }
+        DetectedVariant { detected_by: scenarios.iter().filter(detects_variant).collect(), variant, difference: text }
     })
     .collect()
 }
 
 /// Returns the scenario's `mutant` and `strategy` settings, since either can select a broken variant.
-fn broken(scenario: &Scenario) -> Vec<String> {
+fn selected_variants(scenario: &Scenario) -> Vec<String> {
     let strategy = scenario.setup.strategy.to_string();
     scenario.setup.broken_parts.iter().cloned().chain([strategy]).collect()
 }
 
-fn markdown(caught: &[DetectedVariant]) -> String {
+fn markdown(detected: &[DetectedVariant]) -> String {
     let mut out = "| variant | what differs | caught by |\n|---|---|---|\n".to_owned();
-    for DetectedVariant { variant, text, by } in caught {
-        let by: Vec<_> = by.iter().map(|scenario| format!("{} ({})", scenario.name, scenario.title)).collect();
-        out.push_str(&format!("| `{variant}` | {text} | {} |\n", by.join("; ")));
+    for DetectedVariant { variant, difference, detected_by } in detected {
+        let detected_by: Vec<_> =
+            detected_by.iter().map(|scenario| format!("{} ({})", scenario.name, scenario.title)).collect();
+        out.push_str(&format!("| `{variant}` | {difference} | {} |\n", detected_by.join("; ")));
     }
     out
 }
 
-fn json(caught: &[DetectedVariant]) -> serde_json::Value {
-    caught
+fn json(detected: &[DetectedVariant]) -> serde_json::Value {
+    detected
         .iter()
-        .map(|DetectedVariant { variant, text, by }| {
+        .map(|DetectedVariant { variant, difference, detected_by }| {
             json!({
                 "variant": variant,
-                "text": text,
-                "caught_by": by.iter().map(|scenario| &scenario.name).collect::<Vec<_>>(),
+                "text": difference,
+                "caught_by": detected_by.iter().map(|scenario| &scenario.name).collect::<Vec<_>>(),
             })
         })
         .collect()
@@ -120,8 +123,8 @@ mod tests {
     #[test]
     fn every_broken_variant_is_detected_by_a_case() {
         let scenarios = scenarios().unwrap();
-        for DetectedVariant { variant, by, .. } in caught(&scenarios) {
-            assert!(!by.is_empty(), "no case detects {variant}");
+        for DetectedVariant { variant, detected_by, .. } in detected_variants(&scenarios) {
+            assert!(!detected_by.is_empty(), "no case detects {variant}");
         }
     }
 
@@ -130,7 +133,11 @@ mod tests {
         let all = scenarios().unwrap();
         let some: Vec<_> = all.iter().filter(|scenario| !scenario.name.starts_with("c30-")).cloned().collect();
         let missed = |scenarios: &[Scenario]| -> Vec<String> {
-            caught(scenarios).into_iter().filter(|of| of.by.is_empty()).map(|of| of.variant).collect()
+            detected_variants(scenarios)
+                .into_iter()
+                .filter(|of| of.detected_by.is_empty())
+                .map(|of| of.variant)
+                .collect()
         };
         assert_eq!((missed(&all), missed(&some)), (vec![], vec!["redis-set-nx/two-keys".to_owned()]));
     }

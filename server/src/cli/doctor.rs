@@ -43,8 +43,8 @@ pub struct Args {
 }
 
 struct DoctorFinding {
-    what: &'static str,
-    state: DoctorStatus,
+    subject: &'static str,
+    status: DoctorStatus,
     /// The result of the check, or advice on how to fix the problem.
     text: String,
 }
@@ -69,10 +69,10 @@ impl DoctorStatus {
 }
 
 impl DoctorFinding {
-    fn new(what: &'static str, result: Result<String, String>) -> DoctorFinding {
+    fn new(subject: &'static str, result: Result<String, String>) -> DoctorFinding {
         match result {
-            Ok(text) => DoctorFinding { what, state: DoctorStatus::Good, text },
-            Err(text) => DoctorFinding { what, state: DoctorStatus::Problem, text },
+            Ok(text) => DoctorFinding { subject, status: DoctorStatus::Good, text },
+            Err(text) => DoctorFinding { subject, status: DoctorStatus::Problem, text },
         }
     }
 }
@@ -83,10 +83,10 @@ pub fn main(args: Args, version: &str) -> ExitCode {
         Ok(runtime) => runtime.block_on(check(&args, version)),
         Err(error) => vec![DoctorFinding::new("runtime", Err(error.to_string()))],
     };
-    for DoctorFinding { what, state, text } in &findings {
-        output::line(format_args!("{:<8} {what:<16} {text}", state.name()));
+    for DoctorFinding { subject, status, text } in &findings {
+        output::line(format_args!("{:<8} {subject:<16} {text}", status.name()));
     }
-    let count = |state| findings.iter().filter(|finding| finding.state == state).count();
+    let count = |state| findings.iter().filter(|finding| finding.status == state).count();
     match count(DoctorStatus::Problem) {
         0 => {
             output::line(match count(DoctorStatus::Warning) {
@@ -109,45 +109,51 @@ fn fail(text: &str) -> ExitCode {
 struct DoctorFindings(Vec<DoctorFinding>);
 
 impl DoctorFindings {
-    fn add(&mut self, what: &'static str, result: Result<String, String>) {
-        self.0.push(DoctorFinding::new(what, result));
+    fn add(&mut self, subject: &'static str, result: Result<String, String>) {
+        self.0.push(DoctorFinding::new(subject, result));
     }
 }
 
 async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
-    let mut all = DoctorFindings::default();
-    all.add("aegis", Ok(format!("{version}, {}", own_path())));
+    let mut findings = DoctorFindings::default();
+    findings.add("aegis", Ok(format!("{version}, {}", executable_path())));
     match (&args.lab.postgres_url, args.lab.redis_urls.as_slice()) {
         (None, []) => {
             if let Err(error) = check_environment() {
-                all.add("environment", Err(error.to_string()));
+                findings.add("environment", Err(error.to_string()));
             }
-            all.add("postgres", with_message(PostgresPrograms::find().map(|postgres| postgres.postgres.to_string())));
-            all.add("redis", with_message(find_redis().map(|redis| redis.to_string())));
-            for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
-                all.0.push(match InstalledCoordinator::find(store) {
+            findings.add(
+                "postgres",
+                error_to_string(PostgresPrograms::find().map(|postgres| postgres.postgres.to_string())),
+            );
+            findings.add("redis", error_to_string(find_redis().map(|redis| redis.to_string())));
+            for (subject, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
+                findings.0.push(match InstalledCoordinator::find(store) {
                     Ok(found) => {
-                        DoctorFinding::new(what, Ok(format!("starts on demand ({})", found.program().display())))
+                        DoctorFinding::new(subject, Ok(format!("starts on demand ({})", found.program().display())))
                     }
-                    Err(lack) => DoctorFinding { what, state: DoctorStatus::Warning, text: lack.text().to_owned() },
+                    Err(missing) => {
+                        DoctorFinding { subject, status: DoctorStatus::Warning, text: missing.text().to_owned() }
+                    }
                 });
             }
         }
         (Some(postgres), [_, ..]) => {
             let found = shared::SharedConfig::find(postgres, &args.lab.redis_urls).await;
-            let advice = found.as_ref().map(limits_of).unwrap_or_default();
+            let advice = found.as_ref().map(shared_store_limitations).unwrap_or_default();
             let text = found.map(|config| {
                 let connections = config.budget().capacity();
                 format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
             });
-            all.add("shared stores", with_message(text));
-            let lacking = |text| DoctorFinding { what: "shared stores", state: DoctorStatus::Warning, text };
-            all.0.extend(advice.into_iter().map(lacking));
+            findings.add("shared stores", error_to_string(text));
+            let to_warning = |text| DoctorFinding { subject: "shared stores", status: DoctorStatus::Warning, text };
+            findings.0.extend(advice.into_iter().map(to_warning));
         }
-        _ => all.add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned())),
+        _ => findings
+            .add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned())),
     }
     let user = store_user();
-    all.add(
+    findings.add(
         "store user",
         match &user {
             Ok(None) => Ok("the current user".to_owned()),
@@ -157,8 +163,8 @@ async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
     );
     let data = DataDir::open(args.lab.data_dir.as_deref(), user.ok().flatten().as_ref());
     let data = data.and_then(|data| data.check_writable().map(|()| data));
-    all.add("data folder", with_message(data.as_ref().map(|data| data.root().display().to_string())));
-    all.add("control plane", with_message(check_control(&args.lab, data.as_ref().ok()).await));
+    findings.add("data folder", error_to_string(data.as_ref().map(|data| data.root().display().to_string())));
+    findings.add("control plane", error_to_string(check_control(&args.lab, data.as_ref().ok()).await));
     let port = match TcpListener::bind((args.host, args.port)) {
         Ok(_) => Ok(format!("{} on {} is free", args.port, args.host)),
         Err(error) => Err(format!(
@@ -168,34 +174,34 @@ async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
             host = args.host
         )),
     };
-    all.add("port", port);
-    all.add("host names", Ok(AllowedHosts::new(args.host, &args.allowed_hosts).to_string()));
-    let links = TcpListener::bind(("127.0.0.1", 0))
+    findings.add("port", port);
+    findings.add("host names", Ok(AllowedHosts::new(args.host, &args.allowed_hosts).to_string()));
+    let loopback = TcpListener::bind(("127.0.0.1", 0))
         .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
-    all.add("loopback", with_message(links));
-    all.0.push(match open_files::raise_limit() {
+    findings.add("loopback", error_to_string(loopback));
+    findings.0.push(match open_files::raise_limit() {
         Ok(limit) => DoctorFinding::new("open files", Ok(format!("up to {limit}"))),
-        Err(error) => DoctorFinding { what: "open files", state: DoctorStatus::Warning, text: error.to_string() },
+        Err(error) => DoctorFinding { subject: "open files", status: DoctorStatus::Warning, text: error.to_string() },
     });
     let site = Site::find(args.site_root.as_deref());
     // Missing web page files are not fatal, because scenarios can run without a browser.
-    all.0.push(match site.problem() {
+    findings.0.push(match site.problem() {
         None => DoctorFinding::new("page", Ok(site.to_string())),
-        Some(text) => DoctorFinding { what: "page", state: DoctorStatus::Warning, text },
+        Some(text) => DoctorFinding { subject: "page", status: DoctorStatus::Warning, text },
     });
-    all.0
+    findings.0
 }
 
-fn limits_of(config: &shared::SharedConfig) -> Vec<String> {
+fn shared_store_limitations(config: &shared::SharedConfig) -> Vec<String> {
     const OWN_STORES: &str = "failovers, own locks and own schedulers need stores that the lab starts itself. For \
         those, unset AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS";
     let mut limits = config.advice().to_vec();
-    for lack in config.missing_capabilities().0 {
-        match lack {
+    for missing in config.missing_capabilities().0 {
+        match missing {
             // The advice says that, and names the nodes.
             MissingCapability::KeyspaceEvents => {}
             MissingCapability::OwnStores => limits.push(OWN_STORES.to_owned()),
-            _ => limits.push(lack.text().to_owned()),
+            _ => limits.push(missing.text().to_owned()),
         }
     }
     limits
@@ -220,10 +226,10 @@ async fn check_control(config: &LabConfig, data: Option<&DataDir>) -> Result<Str
     Ok(place.to_string())
 }
 
-fn with_message<E: std::fmt::Display>(result: Result<String, E>) -> Result<String, String> {
+fn error_to_string<E: std::fmt::Display>(result: Result<String, E>) -> Result<String, String> {
     result.map_err(|error| error.to_string())
 }
 
-fn own_path() -> String {
+fn executable_path() -> String {
     std::env::current_exe().map_or_else(|_| "path unknown".to_owned(), |path| path.display().to_string())
 }

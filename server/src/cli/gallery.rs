@@ -12,7 +12,7 @@ use super::toolchain::Toolchain;
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/locks");
 
 /// The file that lists the installed packages. It is written last, so it marks a complete installation.
-const STAMP: &str = "installed.txt";
+const INSTALLED_MARKER_FILE: &str = "installed.txt";
 
 pub struct GalleryAdapter {
     pub name: &'static str,
@@ -155,10 +155,10 @@ impl GalleryAdapter {
     }
 
     pub fn is_installed(&self) -> bool {
-        let has = |file: &str, text: &str| {
+        let file_has_text = |file: &str, text: &str| {
             self.folder().is_ok_and(|folder| fs::read_to_string(folder.join(file)).is_ok_and(|found| found == text))
         };
-        has(STAMP, &self.packages.join("\n")) && has(self.script[0], self.source())
+        file_has_text(INSTALLED_MARKER_FILE, &self.packages.join("\n")) && file_has_text(self.script[0], self.source())
     }
 
     /// What the installation needs and this machine lacks.
@@ -179,17 +179,17 @@ impl GalleryAdapter {
         if let Some((file, text)) = self.toolchain.manifest(self.packages) {
             fs::write(folder.join(file), text).map_err(failed)?;
         }
-        for words in self.toolchain.installation(self.script[0], self.packages) {
+        for words in self.toolchain.install_commands(self.script[0], self.packages) {
             self.toolchain.install(self.name, &words, &folder)?;
         }
-        fs::write(folder.join(STAMP), self.packages.join("\n")).map_err(failed)
+        fs::write(folder.join(INSTALLED_MARKER_FILE), self.packages.join("\n")).map_err(failed)
     }
 
     pub fn program(&self) -> Result<AdapterProgram, String> {
         if !self.is_installed() {
             return Err(format!("{0} is not installed; run `aegis lock install {0}`", self.name));
         }
-        let start = self.toolchain.start(self.script[0]);
+        let start = self.toolchain.start_command(self.script[0]);
         let words: Vec<String> = start.iter().chain(&self.script[1..]).map(|word| (*word).to_owned()).collect();
         lock_options::program(&words, &self.folder()?)
     }

@@ -29,7 +29,7 @@ const LOCK_NAME: &str = "mine";
 const MAX_FILE_BYTES: u64 = 64 * 1024;
 
 /// The numbers that earlier releases listed, from 1. Scripts rely on them, so they do not follow the pages.
-const NUMBERED: [&str; 12] =
+const EXERCISES_BY_NUMBER: [&str; 12] =
     ["release", "lease", "keep", "claim", "fence", "redlock", "break", "choose", "own-lock", "renew", "rescue", "pay"];
 
 /// Options of `aegis grade`.
@@ -70,17 +70,17 @@ pub fn main(args: Args) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let lab = LabConfig { no_spare_arena: true, ..args.lab.clone() };
-    command::run(read(&args), lab, grade)
+    command::run(read_request(&args), lab, grade)
 }
 
-fn by_number(text: &str) -> Option<&'static Exercise> {
+fn exercise_by_number(text: &str) -> Option<&'static Exercise> {
     let index = text.parse::<usize>().ok()?.checked_sub(1)?;
-    exercise(NUMBERED.get(index)?)
+    exercise(EXERCISES_BY_NUMBER.get(index)?)
 }
 
-fn read(args: &Args) -> Result<GradeRequest, Vec<String>> {
+fn read_request(args: &Args) -> Result<GradeRequest, Vec<String>> {
     let name = args.exercise.as_deref().unwrap_or_default();
-    let Some(exercise) = exercise(name).or_else(|| by_number(name)) else {
+    let Some(exercise) = exercise(name).or_else(|| exercise_by_number(name)) else {
         let names: Vec<_> = EXERCISES.iter().map(|exercise| exercise.slug).collect();
         return Err(vec![format!("there is no exercise {name:?}; the exercises are {}", names.join(", "))]);
     };
@@ -109,7 +109,7 @@ async fn grade(request: GradeRequest, lab: Arc<Lab>, shutdown: CancellationToken
         }
     };
     let status = match shutdown.run_until_cancelled(Box::pin(grading)).await {
-        Some(graded) => show(&request, &graded),
+        Some(graded) => print_result(&request, &graded),
         None => EXIT_INCONCLUSIVE,
     };
     lab.close().await;
@@ -124,7 +124,7 @@ async fn grade_program(lab: &Lab, program: &AdapterProgram) -> Graded {
     if let Graded::Failed(failure) = &mut graded
         && !failure.evidence.is_empty()
     {
-        match record(lab, failure) {
+        match save_failed_run(lab, failure) {
             Ok(url) => failure.steps = format!("To see the failed run, start `aegis serve` and open {url}"),
             Err(error) => output::error(format_args!("cannot save the failed run: {error}")),
         }
@@ -132,7 +132,7 @@ async fn grade_program(lab: &Lab, program: &AdapterProgram) -> Graded {
     graded
 }
 
-fn record(lab: &Lab, failure: &Failure) -> Result<String, Box<dyn std::error::Error>> {
+fn save_failed_run(lab: &Lab, failure: &Failure) -> Result<String, Box<dyn std::error::Error>> {
     let scenario = Scenario::parse(&failure.steps).map_err(|_| "its scenario is invalid")?;
     let export = Export::new(scenario, failure.evidence.iter().cloned().map(Arc::new).collect());
     let (folder, name) = (default_folder(lab), format!("{}--homework", failure.reason));
@@ -141,14 +141,14 @@ fn record(lab: &Lab, failure: &Failure) -> Result<String, Box<dyn std::error::Er
     Ok(recorded_url(lab.data_dir().root()) + &name)
 }
 
-fn show(request: &GradeRequest, graded: &Graded) -> u8 {
+fn print_result(request: &GradeRequest, graded: &Graded) -> u8 {
     if request.json {
         match serde_json::to_string(graded) {
             Ok(text) => output::line(text),
             Err(error) => output::error(error),
         }
     } else {
-        output::line(text(request.exercise, graded).trim_end());
+        output::line(result_text(request.exercise, graded).trim_end());
     }
     match graded {
         Graded::Passed { .. } => EXIT_OK,
@@ -159,7 +159,7 @@ fn show(request: &GradeRequest, graded: &Graded) -> u8 {
 }
 
 /// Formats the grading result. For failures that `aegis run` can replay, the output is also a valid scenario file.
-fn text(exercise: &Exercise, graded: &Graded) -> String {
+fn result_text(exercise: &Exercise, graded: &Graded) -> String {
     let title = exercise.title;
     let nights: String = graded.nights().iter().map(night_line).collect();
     match graded {
@@ -183,11 +183,11 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
                 _ => String::new(),
             };
             let code = mistake.specific_code().map_or(String::new(), |code| format!(" ({code})"));
-            let schedule = mistake.test_case.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
+            let test_case = mistake.test_case.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
             let running = mistake.still_running.as_ref();
-            let running = running.map_or(String::new(), |what| format!("\nstill running: {what}"));
-            let what = mistake.script.map_or("code", Script::name);
-            format!("error in your {what}{place}: {}{code}{schedule}{running}", mistake.message)
+            let running = running.map_or(String::new(), |script_name| format!("\nstill running: {script_name}"));
+            let script_name = mistake.script.map_or("code", Script::name);
+            format!("error in your {script_name}{place}: {}{code}{test_case}{running}", mistake.message)
         }
         Graded::LabFailed { why } => format!("the lab failed: {why}\nYour answer was not graded. Try again."),
     }
@@ -204,6 +204,6 @@ fn night_line(result: &NightResult) -> String {
 
 fn failure_text(title: &str, failure: &Failure) -> String {
     let place = format!("test case {}: {}", failure.test_case, failure.title);
-    let seen = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
-    format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.headline(), failure.why)
+    let comparison = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
+    format!("failed: {title}: {}\n{}\n{place}\n{comparison}", failure.headline(), failure.why)
 }

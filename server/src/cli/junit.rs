@@ -49,8 +49,8 @@ pub(super) fn suite(cases: &[JunitCase]) -> String {
         let element: &str = verdict.into();
         let [class, name] = [class, name].map(|text| xml_text(text));
         let lines: Vec<String> = lines.iter().map(|line| xml_text(line)).collect();
-        let first = lines.first().filter(|_| *verdict != JunitStatus::Passed);
-        let message = first.map(|line| format!(" message=\"{line}\"")).unwrap_or_default();
+        let message_line = lines.first().filter(|_| *verdict != JunitStatus::Passed);
+        let message = message_line.map(|line| format!(" message=\"{line}\"")).unwrap_or_default();
         xml += &format!("\n  <testcase classname=\"{class}\" name=\"{name}\">");
         xml += &format!("<{element}{message}>{}</{element}></testcase>", lines.join("\n"));
     }
@@ -66,7 +66,7 @@ pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<JunitCase> {
         JunitCase {
             class: cell.strategy.to_string(),
             name: format!("{}, guard {}{retry}", cell.fault.name, guard_name(cell.guard)),
-            verdict: verdict(matrix, measured),
+            verdict: cell_status(matrix, measured),
             lines: lines.chain(matrix.explanation(measured)).collect(),
         }
     });
@@ -81,7 +81,7 @@ pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<JunitCase> {
 
 /// An uncovered fault that is not in `--require` is reported as skipped, so that it neither fails the build nor looks
 /// like a pass.
-fn verdict(matrix: &Matrix, measured: &MeasuredCell) -> JunitStatus {
+fn cell_status(matrix: &Matrix, measured: &MeasuredCell) -> JunitStatus {
     match measured.coverage {
         _ if measured.differs() || matrix.misses_requirement(measured) => JunitStatus::Failure,
         Coverage::Inconclusive => JunitStatus::Error,

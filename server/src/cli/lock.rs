@@ -42,7 +42,7 @@ pub enum Command {
 }
 
 pub fn main(command: Command) -> ExitCode {
-    let printed = match command {
+    let text_to_print = match command {
         Command::Check { command, lab } => {
             let program = lock_options::program(&command, Path::new(".")).map_err(|error| vec![error]);
             return command::run(program, LabConfig { no_spare_arena: true, ..*lab }, check);
@@ -50,15 +50,15 @@ pub fn main(command: Command) -> ExitCode {
         Command::Test(args) => return super::lock_test::main(*args),
         Command::Example { name: None } => Ok(include_str!("../../../gallery/locks/my_lock.py").to_owned()),
         Command::Example { name: Some(name) } => gallery::find(&name).map(|entry| entry.source().to_owned()),
-        Command::List => Ok(list()),
-        Command::Install { names } => install(&names).map(|()| list()),
+        Command::List => Ok(gallery_table()),
+        Command::Install { names } => install(&names).map(|()| gallery_table()),
     };
     ExitCode::from(
-        printed.map(|text| output::line(text.trim_end())).map_err(output::error).map_or(EXIT_USAGE, |()| EXIT_OK),
+        text_to_print.map(|text| output::line(text.trim_end())).map_err(output::error).map_or(EXIT_USAGE, |()| EXIT_OK),
     )
 }
 
-fn list() -> String {
+fn gallery_table() -> String {
     let mut rows = vec![["--lock", "library", "settings", "installed"].map(str::to_owned).to_vec()];
     for entry in gallery::ALL {
         let installed = if entry.is_installed() { "yes" } else { "no" };
@@ -83,7 +83,7 @@ fn install(names: &[String]) -> Result<(), String> {
 }
 
 async fn check(program: AdapterProgram, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
-    let report = cancel.run_until_cancelled(await_check(probe::check(&lab, &program))).await;
+    let report = cancel.run_until_cancelled(with_check_status(probe::check(&lab, &program))).await;
     lab.close().await;
     let CheckReport { passed, problems, failure, is_never_freed, .. } = match report {
         Some(Ok(report)) => report,
@@ -106,19 +106,19 @@ async fn check(program: AdapterProgram, lab: Arc<Lab>, cancel: CancellationToken
     EXIT_OK
 }
 
-pub(super) fn await_check<T>(check: impl Future<Output = T>) -> impl Future<Output = T> {
+pub(super) fn with_check_status<T>(check: impl Future<Output = T>) -> impl Future<Output = T> {
     waiting::with_status(|| "the protocol check to end".to_owned(), Box::pin(check))
 }
 
 /// The value of `--lock` that gives a command the name `mine`, quoted for a shell.
-pub(super) fn as_option<'a>(words: impl Iterator<Item = &'a str>) -> String {
+pub(super) fn lock_option_for<'a>(words: impl Iterator<Item = &'a str>) -> String {
     format!("mine={}", shlex::try_quote(&shlex::try_join(words).unwrap_or_default()).unwrap_or_default())
 }
 
 /// Loads the user-supplied locks given on the command line. On failure, prints the error, closes the lab and returns
 /// the exit code.
 pub async fn load_or_close(lab: &Lab, programs: &Programs, cancel: &CancellationToken) -> Result<(), u8> {
-    let status = match cancel.run_until_cancelled(await_check(engine::own::load_all(lab, programs))).await {
+    let status = match cancel.run_until_cancelled(with_check_status(engine::own::load_all(lab, programs))).await {
         _ if programs.is_empty() => return Ok(()),
         Some(Ok(())) => return Ok(()),
         Some(Err(error)) => print_error(&error),

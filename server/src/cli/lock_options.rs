@@ -18,7 +18,7 @@ const MAX_FILE_BYTES: usize = 64 * 1024;
 
 /// The environment variables that adapters inherit: only those that interpreters need to find their packages. Other
 /// variables may contain the addresses and passwords of real stores.
-const INHERITED: [&str; 22] = [
+const INHERITED_VARIABLES: [&str; 22] = [
     "PATH",
     "HOME",
     "USER",
@@ -58,9 +58,9 @@ pub struct LockOptions {
 
 impl LockOptions {
     pub fn programs(&self) -> Result<Programs, String> {
-        let mut all = self.locks.as_deref().map_or(Ok(Vec::new()), read_file)?;
+        let mut named_programs = self.locks.as_deref().map_or(Ok(Vec::new()), read_file)?;
         for option in &self.lock {
-            all.push(match option.split_once('=') {
+            named_programs.push(match option.split_once('=') {
                 Some((name, command)) => (name.to_owned(), parse_command(command, Path::new("."))?),
                 None => {
                     let entry = gallery::find(option)
@@ -69,11 +69,14 @@ impl LockOptions {
                 }
             });
         }
-        if all.len() > MAX_LOCKS {
-            return Err(format!("{} user-supplied locks were given, but the limit is {MAX_LOCKS}", all.len()));
+        if named_programs.len() > MAX_LOCKS {
+            return Err(format!(
+                "{} user-supplied locks were given, but the limit is {MAX_LOCKS}",
+                named_programs.len()
+            ));
         }
         let mut programs = Programs::new();
-        for (name, program) in all {
+        for (name, program) in named_programs {
             let name = name.trim_start_matches("own/").to_ascii_lowercase();
             if !is_valid_name(&name) {
                 return Err(format!(
@@ -94,14 +97,14 @@ fn read_file(path: &Path) -> Result<Vec<(String, AdapterProgram)>, String> {
     let folder = Path::new(".").join(path.parent().unwrap_or(path));
     let mut problems = Problems::default();
     let root = Node::of_toml(&text, &mut problems);
-    let locks = if problems.is_empty() { locks(&root, &folder, &mut problems) } else { None };
+    let locks = if problems.is_empty() { read_locks_table(&root, &folder, &mut problems) } else { None };
     locks.filter(|_| problems.is_empty()).ok_or_else(|| {
         let problems = FileProblem::render_all(&problems.in_text(&text), &path.display().to_string());
         format!("{problems}\nWrite the file like this:\n[locks]\nmine = \"python3 my_lock.py\"")
     })
 }
 
-fn locks(root: &Node, folder: &Path, problems: &mut Problems) -> Option<Vec<(String, AdapterProgram)>> {
+fn read_locks_table(root: &Node, folder: &Path, problems: &mut Problems) -> Option<Vec<(String, AdapterProgram)>> {
     let mut file = Table::of(root, "the file", problems)?;
     let table = file.require("locks", problems).and_then(|node| Table::of(node, "`locks`", problems));
     file.done(problems);
@@ -133,12 +136,13 @@ pub fn program(words: &[String], folder: &Path) -> Result<AdapterProgram, String
         ));
     }
     let folder = folder.canonicalize().map_err(|error| format!("{}: {error}", folder.display()))?;
-    let env = INHERITED.iter().filter_map(|name| Some(((*name).to_owned(), inherited(name)?))).collect();
+    let env =
+        INHERITED_VARIABLES.iter().filter_map(|name| Some(((*name).to_owned(), inherited_value(name)?))).collect();
     Ok(AdapterProgram { command: command.clone(), args: args.to_vec(), folder, env })
 }
 
 /// `PATH` also gets the fetched programs, because applications call `psql` and `redis-cli`.
-fn inherited(variable: &str) -> Option<String> {
+fn inherited_value(variable: &str) -> Option<String> {
     let value = std::env::var(variable).ok()?;
     if variable == "PATH"
         && let Ok(path) = std::env::join_paths(fetched::search_path())

@@ -10,8 +10,8 @@ const ALIASES: [(&str, &str); 6] = [
     ("server::run::store", "server::control::archive"),
 ];
 
-/// Crates that count as part of another target, each after that target.
-const CRATES: [(&str, &str); 2] = [("engine", "testers"), ("server::grader", "grader")];
+/// Pairs of a target and a crate whose messages count as part of that target.
+const CRATES_BY_TARGET: [(&str, &str); 2] = [("engine", "testers"), ("server::grader", "grader")];
 
 /// Repeats each directive for the further modules that its target covers. The user's own directives come last, so they
 /// take precedence.
@@ -20,26 +20,26 @@ pub(super) fn for_all_crates(levels: &str) -> String {
 }
 
 fn with_aliases(levels: &str) -> String {
-    let further = levels.split(',').flat_map(|directive| {
+    let added_directives = levels.split(',').flat_map(|directive| {
         ALIASES.iter().filter_map(move |(target, module)| {
             let rest = directive.trim().strip_prefix(target)?;
             (!rest.starts_with(char::is_alphanumeric)).then(|| format!("{module}{rest}"))
         })
     });
-    further.chain([levels.to_owned()]).collect::<Vec<_>>().join(",")
+    added_directives.chain([levels.to_owned()]).collect::<Vec<_>>().join(",")
 }
 
 fn with_crates(levels: &str) -> String {
     let mut directives: Vec<_> = levels.split(',').filter_map(split_target).collect();
     // Several targets can cover a whole crate. The last directive for it wins, so that must be the most specific one.
     directives.sort_by_key(|(target, _)| target.len());
-    let further = directives.into_iter().flat_map(|(target, rest)| {
-        CRATES.iter().filter_map(move |(place, name)| {
-            let module = if place.starts_with(target) { "" } else { target.strip_prefix(place)? };
-            Some(format!("{name}{module}{rest}"))
+    let added_directives = directives.into_iter().flat_map(|(target, rest)| {
+        CRATES_BY_TARGET.iter().filter_map(move |(parent_target, crate_name)| {
+            let module = if parent_target.starts_with(target) { "" } else { target.strip_prefix(parent_target)? };
+            Some(format!("{crate_name}{module}{rest}"))
         })
     });
-    further.chain([levels.to_owned()]).collect::<Vec<_>>().join(",")
+    added_directives.chain([levels.to_owned()]).collect::<Vec<_>>().join(",")
 }
 
 /// Splits a directive, `target[span]=level`, after its target. Each of the three parts may be missing.

@@ -12,10 +12,10 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// This many messages of a series are all printed. After them, only those whose number is a power of it.
-const SHOWN: u64 = 10;
+/// The first 10 messages of a series are all printed. After them, only the 100th, the 1000th and so on.
+const PRINTED_IN_FULL: u64 = 10;
 /// A series ends after this long without a message, so that a new incident is logged in full.
-const QUIET: Duration = Duration::from_secs(10 * 60);
+const SERIES_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 /// A log format that leaves out repeats. Messages from the same line of code count as repeats, whatever their fields.
 pub(super) struct WithoutRepeats<F> {
@@ -26,14 +26,14 @@ pub(super) struct WithoutRepeats<F> {
 #[derive(Default)]
 struct Series {
     count: u64,
-    last: Option<Instant>,
+    last_message_at: Option<Instant>,
 }
 
 impl Series {
     /// Counts a message, and returns its number in the series.
     fn add(&mut self, now: Instant) -> u64 {
-        let goes_on = self.last.replace(now).is_some_and(|last| now - last < QUIET);
-        self.count = if goes_on { self.count + 1 } else { 1 };
+        let continues_series = self.last_message_at.replace(now).is_some_and(|last| now - last < SERIES_TIMEOUT);
+        self.count = if continues_series { self.count + 1 } else { 1 };
         self.count
     }
 }
@@ -43,7 +43,7 @@ impl<F> WithoutRepeats<F> {
         WithoutRepeats { format, series: Mutex::default() }
     }
 
-    fn number_of(&self, event: &Event<'_>) -> u64 {
+    fn count_message(&self, event: &Event<'_>) -> u64 {
         self.series.lock().entry(event.metadata().callsite()).or_default().add(Instant::now())
     }
 }
@@ -58,11 +58,15 @@ where
         if !matches!(*event.metadata().level(), Level::WARN | Level::ERROR) {
             return self.format.format_event(context, writer, event);
         }
-        match self.number_of(event) {
-            ..SHOWN => self.format.format_event(context, writer, event),
-            number if number == SHOWN.pow(number.ilog(SHOWN)) => {
+        match self.count_message(event) {
+            ..PRINTED_IN_FULL => self.format.format_event(context, writer, event),
+            number if number == PRINTED_IN_FULL.pow(number.ilog(PRINTED_IN_FULL)) => {
                 self.format.format_event(context, writer.by_ref(), event)?;
-                writeln!(writer, "    This happened {number} times. The next report comes at {}.", number * SHOWN)
+                writeln!(
+                    writer,
+                    "    This happened {number} times. The next report comes at {}.",
+                    number * PRINTED_IN_FULL
+                )
             }
             _ => Ok(()),
         }
@@ -94,7 +98,7 @@ mod tests {
     fn only_a_quiet_time_ends_a_series() {
         let start = Instant::now();
         let mut series = Series::default();
-        let numbers = [0, 1, 2, 3, 5, 6].map(|halves| series.add(start + QUIET / 2 * halves));
+        let numbers = [0, 1, 2, 3, 5, 6].map(|halves| series.add(start + SERIES_TIMEOUT / 2 * halves));
         assert_eq!(numbers, [1, 2, 3, 4, 1, 2]);
     }
 }

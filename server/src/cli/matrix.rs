@@ -85,7 +85,7 @@ fn is_in_everyday(fault: &MatrixFault) -> bool {
     fault.incident.is_some_and(|incident| !ONLY_BY_NAME.contains(&incident))
 }
 
-fn named(name: &str) -> impl Iterator<Item = &'static MatrixFault> {
+fn faults_named(name: &str) -> impl Iterator<Item = &'static MatrixFault> {
     faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && is_in_everyday(fault)))
 }
 
@@ -103,70 +103,9 @@ impl MatrixSelection {
     fn read(args: &Args) -> Result<MatrixSelection, Vec<String>> {
         let mut problems = Vec::new();
         let programs = args.locks.programs().map_err(|error| vec![error])?;
-        let mut strategies: Vec<StrategyName> = args
-            .strategies
-            .iter()
-            .map(|name| match strategy::info(name).is_none() && programs.contains_key(name) {
-                true => format!("own/{name}").into(),
-                false => name.as_str().into(),
-            })
-            .collect();
-        if strategies.is_empty() {
-            strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
-        }
-        // Select every user-supplied lock, unless --strategies already names at least one.
-        if strategies.iter().all(|name| name.own().is_none()) {
-            strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
-        }
-        for lock in strategies.iter().filter_map(StrategyName::own).filter(|lock| !programs.contains_key(*lock)) {
-            problems.push(format!("--strategies: {}", engine::run::ActionError::NoOwnLock(lock.to_owned())));
-        }
-        for name in &strategies {
-            if let Err(error) = strategy::find(name) {
-                problems.push(format!("--strategies: {error}"));
-            }
-        }
-        let mut faults: Vec<&MatrixFault> = Vec::new();
-        let required = args.require.iter().map(|name| ("--require", name));
-        for (option, name) in args.faults.iter().map(|name| ("--faults", name)).chain(required) {
-            if named(name).next().is_none() {
-                let names: Vec<_> = faults::ALL.iter().map(|fault| fault.name).chain([EVERYDAY]).collect();
-                problems.push(format!("{option}: there is no fault {name:?}. Choose from {}", names.join(", ")));
-            }
-            for fault in named(name) {
-                if faults.iter().all(|other| other.name != fault.name) {
-                    faults.push(fault);
-                }
-            }
-        }
-        if faults.is_empty() && args.retry {
-            faults.extend(named(EVERYDAY));
-        } else if faults.is_empty() {
-            faults.extend(faults::ALL.iter().filter(|fault| fault.incident.is_none()));
-        }
-        let has_everyday = faults.iter().any(|fault| fault.incident.is_some());
-        if args.retry && !has_everyday {
-            problems.push(
-                "--retry: the scripts of these faults decide what B does. Leave it out, or add --faults everyday"
-                    .to_owned(),
-            );
-        }
-        if has_everyday && !args.timing.is_default() {
-            let text = "--lease-ms, --work-ms, --pause-ms and --renew do not apply to the everyday faults, which skip \
-                        time. Choose faults that wait, such as pause-past-lease and work-longer-than-lease";
-            problems.push(text.to_owned());
-        }
-        let mut guards = Vec::new();
-        for name in &args.guards {
-            match (name.as_str(), name.parse()) {
-                ("none", _) => guards.push(None),
-                ("all", _) => guards.extend([None].into_iter().chain(Guard::ALL.map(Some))),
-                (_, Ok(guard)) => guards.push(Some(guard)),
-                (_, Err(error)) => problems.push(format!("--guards: {error}")),
-            }
-        }
-        guards.sort();
-        guards.dedup();
+        let strategies = select_strategies(args, &programs, &mut problems);
+        let faults = select_faults(args, &mut problems);
+        let guards = select_guards(args, &mut problems);
         if problems.is_empty() {
             args.tester.check().map_err(|error| vec![error])?;
             Ok(MatrixSelection { strategies, faults, guards, retry: args.retry, programs, timing: args.timing })
@@ -192,6 +131,85 @@ impl MatrixSelection {
     }
 }
 
+/// The strategies that `--strategies` and `--lock` select. Adds mistakes to `problems`.
+fn select_strategies(args: &Args, programs: &Programs, problems: &mut Vec<String>) -> Vec<StrategyName> {
+    let mut strategies: Vec<StrategyName> = args
+        .strategies
+        .iter()
+        .map(|name| match strategy::info(name).is_none() && programs.contains_key(name) {
+            true => format!("own/{name}").into(),
+            false => name.as_str().into(),
+        })
+        .collect();
+    if strategies.is_empty() {
+        strategies = strategy::ALL.iter().map(|info| info.name.into()).collect();
+    }
+    // Select every user-supplied lock, unless --strategies already names at least one.
+    if strategies.iter().all(|name| name.own().is_none()) {
+        strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
+    }
+    for lock in strategies.iter().filter_map(StrategyName::own).filter(|lock| !programs.contains_key(*lock)) {
+        problems.push(format!("--strategies: {}", engine::run::ActionError::NoOwnLock(lock.to_owned())));
+    }
+    for name in &strategies {
+        if let Err(error) = strategy::find(name) {
+            problems.push(format!("--strategies: {error}"));
+        }
+    }
+    strategies
+}
+
+/// The faults that `--faults`, `--require` and `--retry` select. Adds mistakes to `problems`.
+fn select_faults(args: &Args, problems: &mut Vec<String>) -> Vec<&'static MatrixFault> {
+    let mut faults: Vec<&MatrixFault> = Vec::new();
+    let required = args.require.iter().map(|name| ("--require", name));
+    for (option, name) in args.faults.iter().map(|name| ("--faults", name)).chain(required) {
+        if faults_named(name).next().is_none() {
+            let names: Vec<_> = faults::ALL.iter().map(|fault| fault.name).chain([EVERYDAY]).collect();
+            problems.push(format!("{option}: there is no fault {name:?}. Choose from {}", names.join(", ")));
+        }
+        for fault in faults_named(name) {
+            if faults.iter().all(|other| other.name != fault.name) {
+                faults.push(fault);
+            }
+        }
+    }
+    if faults.is_empty() && args.retry {
+        faults.extend(faults_named(EVERYDAY));
+    } else if faults.is_empty() {
+        faults.extend(faults::ALL.iter().filter(|fault| fault.incident.is_none()));
+    }
+    let has_everyday = faults.iter().any(|fault| fault.incident.is_some());
+    if args.retry && !has_everyday {
+        problems.push(
+            "--retry: the scripts of these faults decide what B does. Leave it out, or add --faults everyday"
+                .to_owned(),
+        );
+    }
+    if has_everyday && !args.timing.is_default() {
+        let text = "--lease-ms, --work-ms, --pause-ms and --renew do not apply to the everyday faults, which skip \
+                        time. Choose faults that wait, such as pause-past-lease and work-longer-than-lease";
+        problems.push(text.to_owned());
+    }
+    faults
+}
+
+/// The bank's checks that `--guards` selects, with `None` for no check. Adds mistakes to `problems`.
+fn select_guards(args: &Args, problems: &mut Vec<String>) -> Vec<Option<Guard>> {
+    let mut guards = Vec::new();
+    for name in &args.guards {
+        match (name.as_str(), name.parse()) {
+            ("none", _) => guards.push(None),
+            ("all", _) => guards.extend([None].into_iter().chain(Guard::ALL.map(Some))),
+            (_, Ok(guard)) => guards.push(Some(guard)),
+            (_, Err(error)) => problems.push(format!("--guards: {error}")),
+        }
+    }
+    guards.sort();
+    guards.dedup();
+    guards
+}
+
 async fn measure(args: Args, selection: MatrixSelection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     if let Err(status) = super::lock::load_or_close(&lab, &selection.programs, &cancel).await {
         return status;
@@ -206,12 +224,12 @@ async fn measure(args: Args, selection: MatrixSelection, lab: Arc<Lab>, cancel: 
         status: EXIT_OK,
         measured: Vec::new(),
     };
-    let count = cells.len() as u64;
-    let mut running = start(&lab, cells, jobs, &cancel);
+    let cell_count = cells.len() as u64;
+    let mut running = spawn_cells(&lab, cells, jobs, &cancel);
     {
         let bar = results.bar.clone();
-        let open = || format!("{} of {count} cells", count - bar.position());
-        let mut collect = pin!(super::waiting::with_status_above(&bar, open, async {
+        let remaining_cells = || format!("{} of {cell_count} cells", cell_count - bar.position());
+        let mut collect = pin!(super::waiting::with_status_above(&bar, remaining_cells, async {
             while let Some(joined) = running.join_next().await {
                 results.add(joined);
             }
@@ -231,7 +249,7 @@ async fn measure(args: Args, selection: MatrixSelection, lab: Arc<Lab>, cancel: 
         guards: selection.guards,
         cells: measured,
         own_locks: own::all(&lab),
-        required: args.require.iter().flat_map(|name| named(name)).map(|fault| fault.name).collect(),
+        required: args.require.iter().flat_map(|name| faults_named(name)).map(|fault| fault.name).collect(),
         link: Some(recordings.affixes()),
     };
     args.tester.publish(&MatrixReport { matrix, recordings, status })
@@ -273,9 +291,9 @@ impl tester::TestReport for MatrixReport {
 
     fn exit_code(&self) -> u8 {
         let matrix = &self.matrix;
-        let falls_short = matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
+        let misses_requirement = matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
             || matrix.rejected_locks().next().is_some();
-        if falls_short { self.status.max(EXIT_MISMATCH) } else { self.status }
+        if misses_requirement { self.status.max(EXIT_MISMATCH) } else { self.status }
     }
 }
 
@@ -290,10 +308,11 @@ fn why_untested(measured: &MeasuredCell) -> Option<&str> {
 fn summary(cells: &[MeasuredCell]) -> String {
     let tested = || cells.iter().filter(|measured| measured.figures.is_some() && why_untested(measured).is_none());
     let compared = || tested().filter(|measured| measured.cell.expected().is_some());
-    let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
+    let (total, as_expected) =
+        (compared().count(), compared().filter(|measured| exit_code_of(measured) == EXIT_OK).count());
     if total > 0 {
         return format!(
-            "{good} of {total} results were as expected. Cells without an expected result are not counted."
+            "{as_expected} of {total} results were as expected. Cells without an expected result are not counted."
         );
     }
     format!("Results: {}. None was compared with an expected result.", tally(cells.iter()))
@@ -313,25 +332,25 @@ impl CellCollector {
         self.bar.inc(1);
         let cell = match joined {
             Ok(Ok(cell)) => cell,
-            Ok(Err(error)) => return self.failed(error),
-            Err(error) => return self.failed(format_args!("a cell was aborted: {error}")),
+            Ok(Err(error)) => return self.report_error(error),
+            Err(error) => return self.report_error(format_args!("a cell was aborted: {error}")),
         };
         self.bar.set_message(format!("{} · {}", cell.cell.fault.title, cell.cell.strategy));
-        self.status = self.status.max(status_of(&cell));
-        if let Err(error) = record(&self.folder, &cell) {
-            self.failed(error);
+        self.status = self.status.max(exit_code_of(&cell));
+        if let Err(error) = save_runs(&self.folder, &cell) {
+            self.report_error(error);
         }
         self.measured.push(MeasuredCell { run: None, longer_run: None, ..cell });
     }
 
-    fn failed(&mut self, why: impl Display) {
+    fn report_error(&mut self, why: impl Display) {
         self.bar.suspend(|| output::error(why));
         self.status = EXIT_INCONCLUSIVE;
     }
 }
 
 /// Spawns a task for each matrix cell. At most `jobs` cells run at the same time.
-fn start(
+fn spawn_cells(
     lab: &Arc<Lab>,
     cells: Vec<Cell>,
     jobs: usize,
@@ -340,16 +359,16 @@ fn start(
     let permits = Arc::new(Semaphore::new(jobs));
     let mut running = JoinSet::new();
     // Tasks start in any order. A heavy cell that overtook a light one would leave cores idle before and after it.
-    let (_, mut previous) = oneshot::channel::<()>();
+    let (_, mut previous_started) = oneshot::channel::<()>();
     for cell in cells {
         let (lab, permits, cancel) = (lab.clone(), permits.clone(), cancel.clone());
-        let needed = u32::try_from(if cell.fault.heavy { jobs } else { 1 }).unwrap_or(u32::MAX);
+        let needed_permits = u32::try_from(if cell.fault.heavy { jobs } else { 1 }).unwrap_or(u32::MAX);
         let (started, next) = oneshot::channel();
-        let turn = std::mem::replace(&mut previous, next);
+        let own_turn = std::mem::replace(&mut previous_started, next);
         running.spawn(async move {
-            _ = turn.await;
+            _ = own_turn.await;
             // Acquiring cannot fail, because the semaphore is never closed.
-            let _permits = permits.acquire_many_owned(needed).await;
+            let _permits = permits.acquire_many_owned(needed_permits).await;
             drop(started);
             cell.measure(&lab, &cancel).await
         });
@@ -357,7 +376,7 @@ fn start(
     running
 }
 
-fn status_of(measured: &MeasuredCell) -> u8 {
+fn exit_code_of(measured: &MeasuredCell) -> u8 {
     if measured.differs() {
         EXIT_MISMATCH
     } else if measured.coverage == Coverage::Inconclusive {
@@ -368,7 +387,7 @@ fn status_of(measured: &MeasuredCell) -> u8 {
 }
 
 /// Write the runs of a cell as files, replacing those of an earlier measurement.
-fn record(folder: &Path, measured: &MeasuredCell) -> Result<(), String> {
+fn save_runs(folder: &Path, measured: &MeasuredCell) -> Result<(), String> {
     let name = measured.cell.file_stem();
     for (run, suffix) in [(&measured.run, ""), (&measured.longer_run, "--beyond")] {
         let Some((scenario, events)) = run else { continue };

@@ -55,7 +55,8 @@ pub struct Args {
 }
 
 pub fn main(args: Args, run_scenario: RunScenario) -> ExitCode {
-    let input = args.locks.programs().map_err(|error| vec![error]).and_then(|programs| Ok((programs, read(&args)?)));
+    let input =
+        args.locks.programs().map_err(|error| vec![error]).and_then(|programs| Ok((programs, plan_runs(&args)?)));
     command::run(input, args.lab.clone(), async |(programs, planned), lab, cancel| {
         match super::lock::load_or_close(&lab, &programs, &cancel).await {
             Ok(()) => run_all(args, planned, lab, cancel, run_scenario).await,
@@ -70,7 +71,7 @@ struct PlannedRun {
 }
 
 /// Reads all files and combines them with the given strategies and guards. Returns all runs, or all errors.
-fn read(args: &Args) -> Result<Vec<PlannedRun>, Vec<String>> {
+fn plan_runs(args: &Args) -> Result<Vec<PlannedRun>, Vec<String>> {
     let mut problems = Vec::new();
     let mut strategies = Vec::new();
     for name in &args.strategy {
@@ -92,8 +93,8 @@ fn read(args: &Args) -> Result<Vec<PlannedRun>, Vec<String>> {
     let mut runs = Vec::new();
     for path in &args.files {
         let file = path.display().to_string();
-        match scenario(path, &file) {
-            Ok(scenario) => runs.extend(variants(&file, scenario, &strategies, &guards)),
+        match read_scenario(path, &file) {
+            Ok(scenario) => runs.extend(combinations(&file, scenario, &strategies, &guards)),
             Err(problem) => problems.push(problem),
         }
     }
@@ -113,7 +114,7 @@ pub(super) fn can_record_in(folder: &Path) -> std::io::Result<()> {
     std::fs::remove_file(probe)
 }
 
-fn scenario(path: &Path, file: &str) -> Result<Scenario, String> {
+fn read_scenario(path: &Path, file: &str) -> Result<Scenario, String> {
     // Read one byte more than allowed: `Scenario::parse` then reports that the file is too long.
     let bytes = command::contents(path, MAX_BYTES as u64 + 1).map_err(|error| format!("{file}: {error}"))?;
     // Decode an oversized file lossily, because truncating it may have split a UTF-8 character.
@@ -133,11 +134,11 @@ fn scenario(path: &Path, file: &str) -> Result<Scenario, String> {
     Ok(scenario)
 }
 
-fn variants(file: &str, scenario: Scenario, strategies: &[StrategyName], guards: &[Vec<Guard>]) -> Vec<PlannedRun> {
-    let own_strategy = [scenario.setup.strategy.clone()];
-    let own_guard = [scenario.setup.guard.clone()];
-    let strategies = if strategies.is_empty() { &own_strategy[..] } else { strategies };
-    let guards = if guards.is_empty() { &own_guard[..] } else { guards };
+fn combinations(file: &str, scenario: Scenario, strategies: &[StrategyName], guards: &[Vec<Guard>]) -> Vec<PlannedRun> {
+    let file_strategy = [scenario.setup.strategy.clone()];
+    let file_guard = [scenario.setup.guard.clone()];
+    let strategies = if strategies.is_empty() { &file_strategy[..] } else { strategies };
+    let guards = if guards.is_empty() { &file_guard[..] } else { guards };
     let mut runs = Vec::new();
     for strategy in strategies {
         for guard in guards {
@@ -162,35 +163,35 @@ async fn run_all(
     let mut results = RunCollector {
         args: &args,
         status: EXIT_OK,
-        next: 0,
+        next_to_print: 0,
         out_of_order: BTreeMap::new(),
-        shown: 0,
+        printed_count: 0,
         not_passed: Vec::new(),
     };
     let (mut waiting, mut running) = (runs.into_iter().enumerate(), JoinSet::new());
     let run_in_order = async {
         loop {
-            let free = jobs - running.len();
-            for (nth, PlannedRun { file, scenario }) in waiting.by_ref().take(free) {
+            let free_jobs = jobs - running.len();
+            for (index, PlannedRun { file, scenario }) in waiting.by_ref().take(free_jobs) {
                 let (lab, cancel) = (lab.clone(), cancel.clone());
-                running.spawn(async move { (nth, file, run_scenario(&lab, &scenario, None, &cancel).await) });
+                running.spawn(async move { (index, file, run_scenario(&lab, &scenario, None, &cancel).await) });
             }
             let Some(joined) = running.join_next().await else { return };
-            results.take(joined);
+            results.add(joined);
         }
     };
     if cancel.run_until_cancelled(run_in_order).await.is_none() {
         lab.finish_or_kill(async {
             while let Some(joined) = running.join_next().await {
-                results.take(joined);
+                results.add(joined);
             }
         })
         .await;
     }
-    let (mut status, shown) = results.rest();
-    if cancel.is_cancelled() && shown < planned {
+    let (mut status, printed_count) = results.finish();
+    if cancel.is_cancelled() && printed_count < planned {
         output::error(format_args!(
-            "interrupted after {shown} of {planned} runs had finished; the others have no result"
+            "interrupted after {printed_count} of {planned} runs had finished; the others have no result"
         ));
         status = EXIT_INCONCLUSIVE;
     }
@@ -203,16 +204,16 @@ struct RunCollector<'a> {
     args: &'a Args,
     status: u8,
     /// The number of the run to print next.
-    next: usize,
+    next_to_print: usize,
     /// Runs that finished out of order, buffered until all earlier runs are printed.
     out_of_order: BTreeMap<usize, (String, Finished)>,
-    shown: usize,
+    printed_count: usize,
     /// One summary entry for each run that did not pass, with its file name and outcome.
     not_passed: Vec<String>,
 }
 
 impl RunCollector<'_> {
-    fn take(&mut self, joined: Result<(usize, String, Finished), JoinError>) {
+    fn add(&mut self, joined: Result<(usize, String, Finished), JoinError>) {
         match joined {
             Ok((nth, file, finished)) => drop(self.out_of_order.insert(nth, (file, finished))),
             Err(error) => {
@@ -220,24 +221,28 @@ impl RunCollector<'_> {
                 self.status = EXIT_INCONCLUSIVE;
             }
         }
-        while let Some((file, finished)) = self.out_of_order.remove(&self.next) {
-            self.show(&file, finished);
-            self.next += 1;
+        while let Some((file, finished)) = self.out_of_order.remove(&self.next_to_print) {
+            self.print(&file, finished);
+            self.next_to_print += 1;
         }
     }
 
     /// Prints any buffered results and the summary. Returns the exit status and the number of runs printed.
-    fn rest(mut self) -> (u8, usize) {
+    fn finish(mut self) -> (u8, usize) {
         for (file, finished) in std::mem::take(&mut self.out_of_order).into_values() {
-            self.show(&file, finished);
+            self.print(&file, finished);
         }
-        if self.shown > 1 && !self.args.json {
-            output::line(run_report::sum(self.shown, self.shown - self.not_passed.len(), &self.not_passed));
+        if self.printed_count > 1 && !self.args.json {
+            output::line(run_report::summary_line(
+                self.printed_count,
+                self.printed_count - self.not_passed.len(),
+                &self.not_passed,
+            ));
         }
-        (self.status, self.shown)
+        (self.status, self.printed_count)
     }
 
-    fn show(&mut self, file: &str, finished: Finished) {
+    fn print(&mut self, file: &str, finished: Finished) {
         if finished.outcome != RunOutcome::Interrupted {
             let label = run_report::OutcomeLabel::of(&finished);
             if !matches!(label, run_report::OutcomeLabel::Held) {
@@ -248,14 +253,14 @@ impl RunCollector<'_> {
                 };
                 self.not_passed.push(format!("{file}{conditions} ({})", label.words()));
             }
-            self.status = self.status.max(show(self.args, file, finished));
-            self.shown += 1;
+            self.status = self.status.max(print_and_record(self.args, file, finished));
+            self.printed_count += 1;
         }
     }
 }
 
 /// Prints and records one run, and returns its exit status. `aegis run` exits with the highest status of all runs.
-fn show(args: &Args, file: &str, finished: Finished) -> u8 {
+fn print_and_record(args: &Args, file: &str, finished: Finished) -> u8 {
     let status = match finished.outcome {
         // A scenario without expectations proves nothing, so do not exit with success.
         RunOutcome::Held if !finished.scenario.expects_something() => EXIT_INCONCLUSIVE,

@@ -29,7 +29,7 @@ pub fn text(file: &str, run: &Finished) -> String {
 fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
     let label = OutcomeLabel::of(run).words().to_uppercase();
     writeln!(out, "{label:12}  {file}  {}{}", run.scenario.name, conditions(&run.scenario))?;
-    if let Some(why) = reason(run) {
+    if let Some(why) = inconclusive_reason(run) {
         writeln!(out, "    {why}")?;
     }
     // Figures and expectations would read like a verdict on the lock.
@@ -40,7 +40,7 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
         if matches!(run.outcome, RunOutcome::Held | RunOutcome::Failed) {
             write_result(out, run)?;
         }
-        writeln!(out, "    {}", figures(&run.verdict))?;
+        writeln!(out, "    {}", counts_in_words(&run.verdict))?;
     }
     for failure in engine::run::adapters::failures(&run.events) {
         writeln!(out, "    {failure}")?;
@@ -81,7 +81,9 @@ fn write_payments(out: &mut String, run: &Finished, start_ms: i64) -> fmt::Resul
     for event in &run.events {
         match &event.kind {
             Kind::TimeSet { time_ms } => end_ms = end_ms.max(*time_ms),
-            Kind::CatalogBound { catalog } => zones.extend(catalog.iter().map(|one| (&one.name, &one.time_zone))),
+            Kind::CatalogBound { catalog } => {
+                zones.extend(catalog.iter().map(|schedule| (&schedule.name, &schedule.time_zone)))
+            }
             _ => {}
         }
     }
@@ -143,7 +145,7 @@ pub fn json(file: &str, run: &Finished) -> Value {
         "strategy": run.scenario.setup.strategy,
         "guard": run.scenario.setup.guard,
         "outcome": OutcomeLabel::of(run).in_json(),
-        "why": reason(run),
+        "why": inconclusive_reason(run),
         "verdict": run.verdict,
         "adapter_failures": engine::run::adapters::failures(&run.events),
         "checks": run.checks.iter().map(|check| json!({
@@ -157,11 +159,11 @@ pub fn json(file: &str, run: &Finished) -> Value {
 }
 
 /// The note printed for a run whose scenario has no expectations.
-const NO_EXPECTATIONS: &str =
+const NO_EXPECTATIONS_NOTE: &str =
     "the scenario has no expectations, so this run proves nothing; add them under [expect] (see `aegis format`)";
 
 /// The note printed for a run whose scenario has neither expectations nor gates that force the order of events.
-const NO_GATES: &str =
+const NO_GATES_NOTE: &str =
     "the scenario has no expectations and does not force an order of events, so this run proves nothing";
 
 /// The maximum number of outcomes that a report lists for one replica. Above this, it shows only counts.
@@ -171,7 +173,7 @@ const MAX_LISTED_OUTCOMES: usize = 8;
 const MAX_LISTED_PAYMENTS: usize = 8;
 
 /// The summary line for several runs: how many met their expectations, and which did not.
-pub fn sum(runs: usize, held: usize, others: &[String]) -> String {
+pub fn summary_line(runs: usize, held: usize, others: &[String]) -> String {
     let others = if others.is_empty() { String::new() } else { format!("; the others: {}", others.join(", ")) };
     format!("{held} of {runs} runs held{others}")
 }
@@ -213,11 +215,11 @@ impl OutcomeLabel {
 }
 
 /// Why the run proves nothing, if that is so.
-fn reason(run: &Finished) -> Option<&str> {
+fn inconclusive_reason(run: &Finished) -> Option<&str> {
     match &run.outcome {
         RunOutcome::Held if run.scenario.expects_something() => None,
-        RunOutcome::Held if run.scenario.setup.gated == Gated::No => Some(NO_GATES),
-        RunOutcome::Held => Some(NO_EXPECTATIONS),
+        RunOutcome::Held if run.scenario.setup.gated == Gated::No => Some(NO_GATES_NOTE),
+        RunOutcome::Held => Some(NO_EXPECTATIONS_NOTE),
         RunOutcome::Failed | RunOutcome::Interrupted => None,
         RunOutcome::BadScenario(why)
         | RunOutcome::Inconclusive(why)
@@ -226,13 +228,13 @@ fn reason(run: &Finished) -> Option<&str> {
     }
 }
 
-fn figures(verdict: &Verdict) -> impl Display {
+fn counts_in_words(verdict: &Verdict) -> impl Display {
     let mut text = format!(
         "overlaps {}, payments per tick {}, payments by a former holder {}, foreign releases {}, unpaid ticks {}",
-        counted(&verdict.overlaps),
+        count_with_undecided(&verdict.overlaps),
         verdict.most_effects(),
-        counted(&verdict.stale_effects),
-        counted(&verdict.foreign_releases),
+        count_with_undecided(&verdict.stale_effects),
+        count_with_undecided(&verdict.foreign_releases),
         verdict.missed_in_words(),
     );
     for (replica, outcomes) in &verdict.outcomes {
@@ -251,7 +253,7 @@ fn outcomes_in_words(outcomes: &[LockOutcome]) -> String {
     counts.iter().map(|(name, count)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
 }
 
-fn counted(findings: &[Finding]) -> String {
+fn count_with_undecided(findings: &[Finding]) -> String {
     let certain = findings.iter().filter(|finding| finding.certain).count();
     match findings.len() - certain {
         0 => certain.to_string(),

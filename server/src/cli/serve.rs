@@ -40,10 +40,10 @@ use crate::tutor::finale::Finale;
 use crate::tutor::times::LockTimes;
 
 /// How long open requests may continue after the shutdown has begun.
-const DRAIN_LIMIT: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the whole shutdown may take.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug, ClapArgs)]
 pub struct Args {
@@ -123,7 +123,7 @@ pub fn main(args: Args) -> ExitCode {
 async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError> {
     // Bind first, so that a busy port is reported before any store starts.
     let listener = bind(args.host, args.port).await?;
-    let names = origin::AllowedHosts::new(args.host, &args.allowed_hosts);
+    let allowed_hosts = origin::AllowedHosts::new(args.host, &args.allowed_hosts);
 
     let programs = args.locks.programs().map_err(ServeError::Options)?;
     let application = args.app.as_deref().map(|file| app_file::read(file, app_file::REPLICAS));
@@ -144,7 +144,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
     }
     let sessions = |archive| Sessions::starting_with(lab.clone(), archive, limits, setup);
     let site = Site::find(args.site_root.as_deref());
-    let served = serve_lab(&lab, listener, &shutdown, site, names, application, sessions).await;
+    let served = serve_lab(&lab, listener, &shutdown, site, allowed_hosts, application, sessions).await;
     lab.close().await;
     served
 }
@@ -166,7 +166,7 @@ async fn serve_lab(
     listener: TcpListener,
     shutdown: &CancellationToken,
     site: Site,
-    names: origin::AllowedHosts,
+    allowed_hosts: origin::AllowedHosts,
     application: Option<Application>,
     sessions: impl FnOnce(RunArchive) -> Sessions,
 ) -> Result<(), ServeError> {
@@ -185,7 +185,7 @@ async fn serve_lab(
         output::error(problem);
     }
     let app = App {
-        names: Arc::new(names),
+        allowed_hosts: Arc::new(allowed_hosts),
         lab: lab.clone(),
         sessions: sessions.clone(),
         archive,
@@ -208,20 +208,20 @@ async fn serve_lab(
         output::line(format_args!("Your application is at {}/app", url(address)));
     }
     if address.ip().is_unspecified() {
-        for own in origin::listening_on(address.ip()) {
-            output::line(format_args!("Other machines can open http://{}:{}", origin::in_url(own), address.port()));
+        for ip in origin::listening_on(address.ip()) {
+            output::line(format_args!("Other machines can open http://{}:{}", origin::in_url(ip), address.port()));
         }
     }
 
-    let ended = async {
+    let drain_timed_out = async {
         shutdown.cancelled().await;
-        tokio::time::sleep(DRAIN_LIMIT).await;
-        tracing::warn!("requests were still open after {DRAIN_LIMIT:?}");
+        tokio::time::sleep(DRAIN_TIMEOUT).await;
+        tracing::warn!("requests were still open after {DRAIN_TIMEOUT:?}");
     };
     tokio::select! {
         () = listen::serve(listener, router(app), shutdown) => {}
         () = lab.warden_died() => return Err(LabError::WardenGone.into()),
-        () = ended => {}
+        () = drain_timed_out => {}
     }
     lab.finish_or_kill(async {
         let application = OptionFuture::from(application.as_deref().map(AppResultsTable::close));
@@ -248,8 +248,8 @@ fn url(address: SocketAddr) -> String {
     }
 }
 
-/// Cancels `shutdown` on the first signal. Exits on a second signal or after `SHUTDOWN_LIMIT`, leaving the clean-up to
-/// the warden. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
+/// Cancels `shutdown` on the first signal. Exits on a second signal or after `SHUTDOWN_TIMEOUT`, leaving the clean-up
+/// to the warden. Signals are handled on a dedicated thread, so they work even if all other threads are busy.
 fn shut_down_on_signal(shutdown: CancellationToken) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut signals = runtime.block_on(async { Shutdown::listen() })?;
@@ -257,7 +257,7 @@ fn shut_down_on_signal(shutdown: CancellationToken) -> io::Result<()> {
         signals.requested().await;
         output::line("Stopping ...");
         shutdown.cancel();
-        if tokio::time::timeout(SHUTDOWN_LIMIT, signals.forced()).await.is_err() {
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, signals.forced()).await.is_err() {
             output::error("the shutdown took too long; stopping at once");
         }
         std::process::exit(130);

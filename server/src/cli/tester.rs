@@ -29,14 +29,14 @@ pub(super) struct TesterOptions {
     #[arg(long, value_name = "FOLDER")]
     record: Option<PathBuf>,
     // Each command has a default of its own, and names it in its own help text.
-    #[arg(long, value_name = "NUMBER", value_parser = jobs)]
+    #[arg(long, value_name = "NUMBER", value_parser = parse_jobs)]
     pub jobs: Option<NonZeroUsize>,
 }
 
 /// No test has this many runs, so a larger `--jobs` means the same. A semaphore could not count to every number.
 const MAX_JOBS: NonZeroUsize = NonZeroUsize::new(65_535).unwrap();
 
-fn jobs(text: &str) -> Result<NonZeroUsize, &'static str> {
+fn parse_jobs(text: &str) -> Result<NonZeroUsize, &'static str> {
     let jobs: NonZeroUsize = text.parse().map_err(|_| "write a whole number, 1 or more")?;
     Ok(jobs.min(MAX_JOBS))
 }
@@ -50,12 +50,12 @@ pub(super) trait TestReport {
 }
 
 /// Whether this looks like a user's own file, such as an adapter. A path without an extension may be `/dev/stdout`.
-fn holds_something_else(file: &Path) -> bool {
+fn is_users_own_file(file: &Path) -> bool {
     if !file.is_file() || file.extension().is_none_or(|extension| extension.eq_ignore_ascii_case("xml")) {
         return false;
     }
-    let mut first = [0];
-    fs::File::open(file).and_then(|mut file| file.read_exact(&mut first)).is_ok() && first != *b"<"
+    let mut first_byte = [0];
+    fs::File::open(file).and_then(|mut file| file.read_exact(&mut first_byte)).is_ok() && first_byte != *b"<"
 }
 
 impl TesterOptions {
@@ -71,7 +71,7 @@ impl TesterOptions {
     /// The JUnit report says that nothing was measured until the test replaces it.
     fn begin_junit(&self) -> Result<(), String> {
         let Some(file) = &self.junit else { return Ok(()) };
-        if holds_something_else(file) {
+        if is_users_own_file(file) {
             return Err(format!(
                 "--junit would replace {}, which is not a report; name a file such as report.xml",
                 file.display()
@@ -121,8 +121,8 @@ impl Recordings {
 
     /// The link to a run, or its file.
     pub fn locate(&self, stem: &str) -> String {
-        let (before, after) = self.affixes();
-        format!("{before}{stem}{after}")
+        let (prefix, suffix) = self.affixes();
+        format!("{prefix}{stem}{suffix}")
     }
 
     /// Like [`Self::locate`], but a link opens the run at one event.

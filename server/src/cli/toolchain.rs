@@ -45,7 +45,7 @@ impl Toolchain {
     }
 
     /// The commands that fetch the packages and compile `file`.
-    pub(super) fn installation<'a>(self, file: &'a str, packages: &[&'a str]) -> Vec<Vec<&'a str>> {
+    pub(super) fn install_commands<'a>(self, file: &'a str, packages: &[&'a str]) -> Vec<Vec<&'a str>> {
         let command = |words: &'a str, more: &[&'a str]| words.split(' ').chain(more.iter().copied()).collect();
         match self {
             Toolchain::Python => vec![command("python3 -m pip install --quiet --target .", packages)],
@@ -61,7 +61,7 @@ impl Toolchain {
     }
 
     /// The file in which a whole application lists its libraries, and the command that fetches them and compiles it.
-    pub(super) fn project(self) -> (&'static str, &'static str) {
+    pub(super) fn project_file_and_command(self) -> (&'static str, &'static str) {
         match self {
             Toolchain::Python => {
                 ("requirements.txt", "python3 -m pip install --quiet --target lib -r requirements.txt")
@@ -88,7 +88,7 @@ impl Toolchain {
     }
 
     /// The command that starts the installed `file`.
-    pub(super) fn start(self, file: &str) -> Vec<&str> {
+    pub(super) fn start_command(self, file: &str) -> Vec<&str> {
         match self {
             Toolchain::Python => vec!["python3", file],
             Toolchain::Node => vec!["node", file],

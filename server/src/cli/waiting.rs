@@ -8,26 +8,26 @@ use indicatif::ProgressBar;
 use tokio::time::{Instant, timeout};
 
 /// Even where one wait follows another, this keeps the silence within the 30 s that the manual promises.
-const INTERVAL: Duration = Duration::from_secs(15);
+const STATUS_INTERVAL: Duration = Duration::from_secs(15);
 
-/// Awaits `work`, and prints a line at each interval. `what` completes the words "waiting for".
-pub(super) async fn with_status<T>(what: impl Fn() -> String, work: impl Future<Output = T>) -> T {
-    with_status_above(&ProgressBar::hidden(), what, work).await
+/// Awaits `work`, and prints a line at each interval. `awaited` completes the words "waiting for".
+pub(super) async fn with_status<T>(awaited: impl Fn() -> String, work: impl Future<Output = T>) -> T {
+    with_status_above(&ProgressBar::hidden(), awaited, work).await
 }
 
 /// Like [`with_status`], for a command that draws a progress bar in a terminal.
 pub(super) async fn with_status_above<T>(
     bar: &ProgressBar,
-    what: impl Fn() -> String,
+    awaited: impl Fn() -> String,
     work: impl Future<Output = T>,
 ) -> T {
     let began = Instant::now();
     let mut work = pin!(work);
     loop {
-        if let Ok(result) = timeout(INTERVAL, &mut work).await {
+        if let Ok(result) = timeout(STATUS_INTERVAL, &mut work).await {
             return result;
         }
-        let line = format!("[{} s] waiting for {}", began.elapsed().as_secs(), what());
+        let line = format!("[{} s] waiting for {}", began.elapsed().as_secs(), awaited());
         bar.suspend(|| output::error(line));
     }
 }

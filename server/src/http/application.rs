@@ -29,7 +29,7 @@ use super::pages::{problem, show};
 use super::problem::ApiError;
 use crate::application::recorded;
 
-const MISSING: ApiError = ApiError::NotFound("application");
+const NO_APPLICATION: ApiError = ApiError::NotFound("application");
 
 pub fn router() -> Router<App> {
     Router::new()
@@ -46,7 +46,7 @@ struct GalleryQuery {
 }
 
 async fn gallery(Query(selection): Query<GalleryQuery>) -> Response {
-    let mut grid = systems::grid(&recorded::TESTED, selection.cell.as_deref());
+    let mut grid = systems::grid(&recorded::GALLERY_APPS, selection.cell.as_deref());
     let cell = grid.name(grid.selected).unwrap_or_default();
     if let Some(events) = cell.split_once('/').and_then(|(name, fault)| recorded_events(name, fault).ok()) {
         grid.timeline = crate::timeline::of_run(events).await.ok();
@@ -59,7 +59,7 @@ async fn timeline(Path((name, fault)): Path<(String, String)>) -> Result<Json<Ti
 }
 
 pub(super) fn recorded_events(name: &str, fault: &str) -> Result<Vec<Arc<Event>>, ApiError> {
-    let packed = Trial::every().find(|trial| trial.name() == fault).and_then(|trial| recorded::packed(name, trial));
+    let packed = Trial::every().find(|trial| trial.name() == fault).and_then(|trial| recorded::packed_run(name, trial));
     recorded::unpack(packed.ok_or(ApiError::NotFound("run"))?).map_err(ApiError::lab)
 }
 
@@ -82,10 +82,11 @@ async fn recorded_run(
 /// Returns the run's address. The run belongs to nobody, so no visitor can rename or delete it for the others.
 async fn store_recorded(app: &App, name: &str, fault: &str, query: RunQuery) -> Result<String, ApiError> {
     let events = recorded_events(name, fault)?;
-    let is_asked = |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == query.tick);
-    let of_tick = events.iter().find(|event| is_asked(&event.kind)).map(|event| event.seq);
-    let at = query.at.or(of_tick).map(|seq| format!("?at={seq}"));
-    Ok(format!("/runs/{}{}", app.archive.save(None, &events).await?, at.unwrap_or_default()))
+    let is_requested_tick =
+        |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == query.tick);
+    let tick_seq = events.iter().find(|event| is_requested_tick(&event.kind)).map(|event| event.seq);
+    let at_parameter = query.at.or(tick_seq).map(|seq| format!("?at={seq}"));
+    Ok(format!("/runs/{}{}", app.archive.save(None, &events).await?, at_parameter.unwrap_or_default()))
 }
 
 async fn page(State(app): State<App>) -> Response {
@@ -100,7 +101,7 @@ async fn results(app: App) -> Result<Option<ApplicationPage>, ApiError> {
 }
 
 async fn data(State(app): State<App>) -> Result<Json<ApplicationPage>, ApiError> {
-    results(app).await?.map(Json).ok_or(MISSING)
+    results(app).await?.map(Json).ok_or(NO_APPLICATION)
 }
 
 #[derive(Deserialize)]
@@ -109,7 +110,7 @@ struct RunForm {
 }
 
 async fn submit_form(State(app): State<App>, learner: Learner, Form(form): Form<RunForm>) -> Response {
-    let Some(table) = app.application else { return problem(MISSING) };
+    let Some(table) = app.application else { return problem(NO_APPLICATION) };
     let trials = form.fault.map_or(Trial::ALL.to_vec(), |trial| vec![trial]);
     match table.start(&trials, learner.0) {
         Ok(()) => Redirect::to("/app").into_response(),

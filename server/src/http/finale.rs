@@ -28,8 +28,8 @@ use super::rate::rate_limited;
 use crate::tutor::TutorError;
 use crate::tutor::finale::FinaleRequest;
 
-const BURST: u32 = 40;
-const INTERVAL_MS: u64 = 100;
+const RATE_LIMIT_BURST: u32 = 40;
+const RATE_LIMIT_INTERVAL_MS: u64 = 100;
 
 pub fn router() -> Router<App> {
     Router::new()
@@ -37,7 +37,7 @@ pub fn router() -> Router<App> {
         .route("/lesson/fix/{night}", get(night))
         .route("/api/lesson/fix", get(main_page_data))
         .route("/api/lesson/fix/{night}", get(night_data))
-        .merge(rate_limited(Router::new().route(PATH, post(submit_form)), BURST, INTERVAL_MS))
+        .merge(rate_limited(Router::new().route(PATH, post(submit_form)), RATE_LIMIT_BURST, RATE_LIMIT_INTERVAL_MS))
 }
 
 #[derive(Deserialize)]
@@ -46,13 +46,13 @@ struct FinaleQuery {
     route: Option<String>,
 }
 
-fn page(page: Result<FinalePage, ApiError>) -> Response {
+fn render_page(page: Result<FinalePage, ApiError>) -> Response {
     page.map_or_else(problem, |page| show(Page::Lesson(LessonPage::Finale(Box::new(page)))))
 }
 
 /// Leaves the setting out of the address, so that a reload does not undo later flips.
-fn back_to_main_page(done: Result<(), TutorError>) -> Response {
-    done.map_or_else(|error| problem(error.into()), |()| Redirect::to(PATH).into_response())
+fn back_to_main_page(result: Result<(), TutorError>) -> Response {
+    result.map_or_else(|error| problem(error.into()), |()| Redirect::to(PATH).into_response())
 }
 
 async fn main_page(app: State<App>, Query(query): Query<FinaleQuery>, learner: Learner) -> Response {
@@ -65,7 +65,7 @@ async fn main_page(app: State<App>, Query(query): Query<FinaleQuery>, learner: L
         Some(on) => {
             back_to_main_page(async { app.finale.handle(&learner.0, FinaleRequest::Set(on.parse()?)).await }.await)
         }
-        None => page(main_page_data(app, learner).await.map(|data| FinalePage::Main(data.0))),
+        None => render_page(main_page_data(app, learner).await.map(|data| FinalePage::Main(data.0))),
     }
 }
 
@@ -79,15 +79,15 @@ async fn submit_form(
     headers: HeaderMap,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let done = async { app.finale.handle(&learner.0, request(&fields)?).await }.await;
-    match done {
-        _ if !wants_json(&headers) => back_to_main_page(done),
+    let result = async { app.finale.handle(&learner.0, parse_request(&fields)?).await }.await;
+    match result {
+        _ if !wants_json(&headers) => back_to_main_page(result),
         Ok(()) => main_page_data(app, learner).await.into_response(),
         Err(error) => ApiError::from(error).into_response(),
     }
 }
 
-fn request(fields: &[(String, String)]) -> Result<FinaleRequest, TutorError> {
+fn parse_request(fields: &[(String, String)]) -> Result<FinaleRequest, TutorError> {
     let unknown =
         || TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
     match fields.first().map(|(name, value)| (name.as_str(), value.as_str())) {
@@ -104,7 +104,7 @@ fn request(fields: &[(String, String)]) -> Result<FinaleRequest, TutorError> {
 }
 
 async fn night(app: State<App>, name: Path<String>, query: Query<FinaleQuery>, learner: Learner) -> Response {
-    page(night_data(app, name, query, learner).await.map(|data| FinalePage::Night(data.0)))
+    render_page(night_data(app, name, query, learner).await.map(|data| FinalePage::Night(data.0)))
 }
 
 async fn night_data(

@@ -26,20 +26,24 @@ use crate::live::{OpenError, StartRequest, TickMode};
 const TICK_PATH: &str = "/lab/tick";
 
 /// How long to wait for a live session to start. After that, the learner sees the waiting page instead of an error.
-const START_LIMIT: Duration = Duration::from_secs(25);
+const START_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// The rate limit for ticks. Each of them starts new stores and replicas.
-const BURST: u32 = 20;
-const INTERVAL_MS: u64 = 500;
+const RATE_LIMIT_BURST: u32 = 20;
+const RATE_LIMIT_INTERVAL_MS: u64 = 500;
 
 pub fn router() -> Router<App> {
     Router::new()
-        .route("/lab", get(page).post(change))
+        .route("/lab", get(page).post(restart))
         .route(
             "/api/lab/tick",
             get(async |State(app): State<App>, learner: Learner| Json(tick_json(&app.sessions, &learner.0, None))),
         )
-        .merge(rate_limited(Router::new().route(TICK_PATH, post(play)), BURST, INTERVAL_MS))
+        .merge(rate_limited(
+            Router::new().route(TICK_PATH, post(play_incident)),
+            RATE_LIMIT_BURST,
+            RATE_LIMIT_INTERVAL_MS,
+        ))
 }
 
 fn is_browser(headers: &HeaderMap) -> bool {
@@ -60,7 +64,7 @@ async fn page(State(app): State<App>, Query(query): Query<LabQuery>, learner: Le
             app.sessions.open(&learner.0).await
         }
     };
-    let live = match tokio::time::timeout(START_LIMIT, open).await.unwrap_or(Err(OpenError::InLine { position: 0 })) {
+    let live = match tokio::time::timeout(START_TIMEOUT, open).await.unwrap_or(Err(OpenError::InLine { position: 0 })) {
         Ok(live) => live,
         Err(error) => return not_opened(&app, error, "/lab", &[]),
     };
@@ -89,7 +93,7 @@ impl LabForm {
     }
 
     /// Leads to the lab. A learner who must wait for one posts this choice to `path` again.
-    fn answer(&self, app: &App, path: &str, started: Result<(), OpenError>) -> Response {
+    fn redirect_or_queue(&self, app: &App, path: &str, started: Result<(), OpenError>) -> Response {
         let Err(error) = started else { return Redirect::to("/lab").into_response() };
         let gated = self.gated.map(|gated| ("gated", if gated { "true" } else { "false" }));
         let strategy = self.strategy.as_deref().map(|name| ("strategy", name));
@@ -101,25 +105,30 @@ impl LabForm {
 }
 
 /// Starts the lab again with another lock or number of replicas, or by hand, or on timers. The old session is saved as a run.
-async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<LabForm>) -> Response {
-    let started = match choice.gated {
+async fn restart(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(form): Form<LabForm>) -> Response {
+    let started = match form.gated {
         Some(gated) if !is_browser(&headers) => set_gated(&app.sessions, &learner.0, gated).await,
-        _ => choice.start(&app, &learner, None).await,
+        _ => form.start(&app, &learner, None).await,
     };
-    choice.answer(&app, "/lab", started)
+    form.redirect_or_queue(&app, "/lab", started)
 }
 
 /// Starts the lab again, and plays an incident. Without a fault, both replicas wake together.
-async fn play(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<LabForm>) -> Response {
-    let alias = FAULTS.iter().find(|(name, ..)| *name == choice.fault).map(|(.., incident)| *incident);
-    let plain = choice.fault.is_empty().then_some(Incident::WakeTogether);
-    let Some(incident) = Incident::named(&choice.fault).or(alias).or(plain) else {
-        let known = Incident::ALL.map(Incident::name).join(", ");
-        let error = ApiError::Bad(format!("The lab has no such fault. Choose one of {known}."));
+async fn play_incident(
+    State(app): State<App>,
+    learner: Learner,
+    headers: HeaderMap,
+    Form(form): Form<LabForm>,
+) -> Response {
+    let alias = FAULTS.iter().find(|(name, ..)| *name == form.fault).map(|(.., incident)| *incident);
+    let default_incident = form.fault.is_empty().then_some(Incident::WakeTogether);
+    let Some(incident) = Incident::named(&form.fault).or(alias).or(default_incident) else {
+        let incident_names = Incident::ALL.map(Incident::name).join(", ");
+        let error = ApiError::Bad(format!("The lab has no such fault. Choose one of {incident_names}."));
         return if wants_json(&headers) { error.into_response() } else { problem(error) };
     };
-    match choice.start(&app, &learner, Some(incident)).await {
-        started if !wants_json(&headers) => choice.answer(&app, TICK_PATH, started),
+    match form.start(&app, &learner, Some(incident)).await {
+        started if !wants_json(&headers) => form.redirect_or_queue(&app, TICK_PATH, started),
         Ok(()) => Json(tick_json(&app.sessions, &learner.0, None)).into_response(),
         Err(OpenError::InLine { position }) => {
             Json(tick_json(&app.sessions, &learner.0, Some(position))).into_response()

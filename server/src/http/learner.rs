@@ -48,11 +48,11 @@ impl<S: Sync> FromRequestParts<S> for Learner {
 
 /// Read the learner from the cookie, or create a new learner and set the cookie.
 pub async fn identify(mut request: Request, next: Next) -> Response {
-    let known = Learner::of(request.headers());
-    let is_new = known.is_none();
-    let learner = known.unwrap_or_else(Learner::new);
+    let cookie_learner = Learner::of(request.headers());
+    let is_new = cookie_learner.is_none();
+    let learner = cookie_learner.unwrap_or_else(Learner::new);
     request.extensions_mut().insert(learner.clone());
-    let refusal = if is_new { refuse_browser(&request) } else { None };
+    let refusal = if is_new { refuse_browser_without_cookie(&request) } else { None };
     let mut response = match refusal {
         Some(refusal) => refusal,
         None => next.run(request).await,
@@ -67,7 +67,7 @@ pub async fn identify(mut request: Request, next: Next) -> Response {
 }
 
 /// A browser got the cookie with its page, so it must be blocking it. A program's first request may be of any kind.
-fn refuse_browser(request: &Request) -> Option<Response> {
+fn refuse_browser_without_cookie(request: &Request) -> Option<Response> {
     let headers = request.headers();
     if request.method().is_safe() {
         None

@@ -43,34 +43,34 @@ use crate::compat;
 use crate::tutor::{TutorError, learner_test, progress};
 
 /// The rate limit for the lesson's `POST` requests, per learner.
-const PER_SECOND: u64 = 10;
-const BURST: u32 = 40;
+const REQUESTS_PER_SECOND: u64 = 10;
+const RATE_LIMIT_BURST: u32 = 40;
 
 /// The maximum size of an imported progress file, in bytes. The limit is high because the file includes the learner's
 /// homework submissions.
-pub(super) const PROGRESS_LIMIT: usize = 16 * 1024 * 1024;
+pub(super) const MAX_PROGRESS_BYTES: usize = 16 * 1024 * 1024;
 pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
 
 /// The header of requests that expect an HTML fragment instead of a redirect.
-const PARTS: &str = "x-parts";
+const FRAGMENTS_HEADER: &str = "x-parts";
 /// How long a form with `see` waits for its run, in order to lead to it.
-const CASE_LIMIT: Duration = Duration::from_secs(25);
+const RUN_WAIT_TIMEOUT: Duration = Duration::from_secs(25);
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
         .route("/lesson/{step}", post(submit_form))
         .route("/lesson/guide", post(submit_guide_form))
-        .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
-    let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
+        .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(MAX_PROGRESS_BYTES)));
+    let changes = rate_limited(changes, RATE_LIMIT_BURST, 1000 / REQUESTS_PER_SECOND);
     Router::new()
         .route("/lesson", get(agenda))
         .route("/lesson/glossary", get(async || show(Page::Lesson(LessonPage::Glossary))))
         .route("/lesson/certificate", get(certificate))
         .route("/lesson/guide", get(guide))
-        .route("/api/lesson/guide", get(job))
+        .route("/api/lesson/guide", get(guide_data))
         .route("/api/lesson/steps/{step}", get(learner_state))
         .route("/lesson/{step}", get(step))
-        .route("/lesson/{step}/parts", get(parts))
+        .route("/lesson/{step}/parts", get(step_fragment))
         .route(PROGRESS_PATH, get(export))
         .merge(changes)
 }
@@ -97,12 +97,12 @@ async fn agenda(State(app): State<App>, learner: Learner) -> Response {
 }
 
 async fn certificate(State(app): State<App>, learner: Learner) -> Response {
-    let proved = async {
+    let certificate_data = async {
         let homework = homework_progress(&app, &learner).await?;
         Ok::<_, TutorError>(CertificateData { homework, ..app.tutor.proved(&learner.0).await? })
     };
-    match proved.await {
-        Ok(proved) => show(Page::Lesson(LessonPage::Certificate(Box::new(proved)))),
+    match certificate_data.await {
+        Ok(certificate_data) => show(Page::Lesson(LessonPage::Certificate(Box::new(certificate_data)))),
         Err(error) => problem(error.into()),
     }
 }
@@ -114,7 +114,7 @@ async fn guide(State(app): State<App>, learner: Learner) -> Response {
     }
 }
 
-async fn job(State(app): State<App>, learner: Learner, headers: HeaderMap) -> Result<Response, ApiError> {
+async fn guide_data(State(app): State<App>, learner: Learner, headers: HeaderMap) -> Result<Response, ApiError> {
     if compat::is_needed(&headers) {
         return Ok(Json(compat::fields::guide(&app.tutor, &learner.0).await?).into_response());
     }
@@ -127,19 +127,19 @@ async fn submit_guide_form(
     headers: HeaderMap,
     Form(mut fields): Form<BTreeMap<String, String>>,
 ) -> Response {
-    let answers = serde_json::json!(JobProfile::default());
-    let is_about_job = fields.keys().any(|name| name == "see" || answers.get(name).is_some());
-    let done = if is_about_job {
+    let job_fields = serde_json::json!(JobProfile::default());
+    let is_about_job = fields.keys().any(|name| name == "see" || job_fields.get(name).is_some());
+    let result = if is_about_job {
         run_guide_form(&app, &learner.0, &headers, fields).await
     } else {
         // Pages of earlier releases send a decision in free text. Keep accepting it.
         fields.retain(|_, text| !text.trim().is_empty());
         app.tutor.decide(&learner.0, &WrittenDecision(fields)).await.map(|()| None)
     };
-    match (done, wants_json(&headers)) {
-        (Ok(_), true) if is_about_job => job(State(app), learner, headers).await.into_response(),
+    match (result, wants_json(&headers)) {
+        (Ok(_), true) if is_about_job => guide_data(State(app), learner, headers).await.into_response(),
         (Ok(_), true) => StatusCode::NO_CONTENT.into_response(),
-        (Ok(Some(run)), false) if timeout(CASE_LIMIT, app.tutor.played(&run)).await == Ok(true) => {
+        (Ok(Some(run)), false) if timeout(RUN_WAIT_TIMEOUT, app.tutor.played(&run)).await == Ok(true) => {
             Redirect::to(&format!("/runs/{run}?play=1")).into_response()
         }
         (Ok(_), false) => Redirect::to("/lesson/guide").into_response(),
@@ -148,21 +148,21 @@ async fn submit_guide_form(
     }
 }
 
-/// Stores the answers about the learner's job, and starts the run that `see` names.
+/// Stores the answers about the learner's job, and starts the run that `case_to_show` names.
 async fn run_guide_form(
     app: &App,
     learner: &str,
     headers: &HeaderMap,
     mut fields: BTreeMap<String, String>,
 ) -> Result<Option<RunId>, TutorError> {
-    let see = fields.remove("see").unwrap_or_default();
+    let case_to_show = fields.remove("see").unwrap_or_default();
     if !fields.is_empty() {
         let job = serde_json::from_value(serde_json::json!(fields));
         let job =
             job.map_err(|error| TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page.")))?;
         app.tutor.describe_job(learner, job).await?;
     }
-    if compat::is_needed(headers) { app.tutor.see_case(learner, &see).await } else { Ok(None) }
+    if compat::is_needed(headers) { app.tutor.see_case(learner, &case_to_show).await } else { Ok(None) }
 }
 
 async fn step(
@@ -212,7 +212,11 @@ async fn learner_state(
     Ok(Json(learner_state).into_response())
 }
 
-async fn parts(State(app): State<App>, Path(step): Path<String>, learner: Learner) -> Result<Html<String>, ApiError> {
+async fn step_fragment(
+    State(app): State<App>,
+    Path(step): Path<String>,
+    learner: Learner,
+) -> Result<Html<String>, ApiError> {
     Ok(Html(fragment(app.tutor.page(&learner.0, find_step(&step)?).await?)))
 }
 
@@ -241,10 +245,10 @@ async fn submit_form(
     if field(&fields, "save").is_some() {
         return saved_file(&app, &learner.0, &fields).await.unwrap_or_else(|error| problem(error.into()));
     }
-    let (wants_json, wants_parts) = (wants_json(&headers), headers.contains_key(PARTS));
+    let (wants_json, wants_parts) = (wants_json(&headers), headers.contains_key(FRAGMENTS_HEADER));
     match run_form(&app, &learner.0, &step, &headers, &fields).await {
         Ok(()) if wants_json => learner_state(State(app), Path(step), learner, headers).await.into_response(),
-        Ok(()) if wants_parts => parts(State(app), Path(step), learner).await.into_response(),
+        Ok(()) if wants_parts => step_fragment(State(app), Path(step), learner).await.into_response(),
         Ok(()) => Redirect::to(&format!("/lesson/{step}")).into_response(),
         Err(error) if wants_json || wants_parts => ApiError::from(error).into_response(),
         Err(error) => problem(error.into()),
@@ -257,8 +261,8 @@ fn field<'a>(fields: &'a [(String, String)], name: &str) -> Option<&'a str> {
 
 /// Returns a download: the scenario in the editor, which is not validated, or the test that the learner has built.
 async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Result<Response, TutorError> {
-    let in_form = LearnerTest::of(learner_test::FIELDS.map(|name| field(fields, name).unwrap_or_default()));
-    let (name, text) = match (field(fields, "script"), in_form) {
+    let test_in_form = LearnerTest::of(learner_test::FIELDS.map(|name| field(fields, name).unwrap_or_default()));
+    let (name, text) = match (field(fields, "script"), test_in_form) {
         // Browsers send form fields with CRLF line ends.
         (Some(script), _) => ("own", script.replace("\r\n", "\n")),
         (None, Some(learner_test)) => ("my-test", learner_test.file()),
@@ -314,9 +318,10 @@ async fn run_form(
             _ => continue,
         };
     }
-    (has_picks || field("predict").is_some()).then_some(()).ok_or_else(|| {
-        TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned())
-    })
+    if has_picks || field("predict").is_some() {
+        return Ok(());
+    }
+    Err(TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned()))
 }
 
 async fn export(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {

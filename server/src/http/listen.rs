@@ -16,12 +16,12 @@ use tokio_util::sync::CancellationToken;
 use tower::Service;
 
 /// How long a client may take to send the headers of a request.
-const HEADER_LIMIT: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Serves until `shutdown` is cancelled. Then refuses new connections, and waits until open requests are answered.
 pub async fn serve(mut listener: TcpListener, router: Router, shutdown: &CancellationToken) {
     let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(HEADER_LIMIT);
+    http.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
     let connections = GracefulShutdown::new();
     // axum's `accept` tries again after an error.
     while let Some((stream, peer)) = shutdown.run_until_cancelled(Listener::accept(&mut listener)).await {

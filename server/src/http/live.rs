@@ -22,8 +22,8 @@ use super::rate::rate_limited;
 use crate::live::{LiveSession, MoveSummary, OpenError, StartRequest};
 
 /// The rate limit for the actions of one learner.
-const PER_SECOND: u64 = 20;
-const BURST: u32 = 60;
+const REQUESTS_PER_SECOND: u64 = 20;
+const RATE_LIMIT_BURST: u32 = 60;
 /// The rate limit for new runs. Each of them starts stores and replicas.
 const START_BURST: u32 = 20;
 const START_INTERVAL_MS: u64 = 500;
@@ -34,14 +34,14 @@ const MAX_LIMIT_MS: u64 = 25_000;
 pub fn router() -> Router<App> {
     let routes = Router::new()
         .route("/api/runs/{id}/actions", post(act))
-        .route("/api/runs/{id}/back", post(back))
+        .route("/api/runs/{id}/back", post(undo))
         .route("/api/runs/{id}/pause-holder", post(pause_holder))
         .route("/api/runs/{id}/fire-again", post(fire_again));
 
-    rate_limited(routes, BURST, 1000 / PER_SECOND)
+    rate_limited(routes, RATE_LIMIT_BURST, 1000 / REQUESTS_PER_SECOND)
 }
 
-pub fn starts() -> Router<App> {
+pub fn lab_start_router() -> Router<App> {
     rate_limited(Router::new().route("/api/lab/start", post(start)), START_BURST, START_INTERVAL_MS)
 }
 
@@ -62,9 +62,9 @@ async fn act(
     learner: Learner,
     Json(body): Json<Value>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = controlled(&app, &id, &learner)?;
+    let live = controllable_session(&app, &id, &learner)?;
     let action = scenario::action::read_json(&body).map_err(|problem| ApiError::Bad(problem.to_string()))?;
-    if let Some(why) = only_in_files(&action) {
+    if let Some(why) = why_only_in_files(&action) {
         return Err(ApiError::Bad(why.to_owned()));
     }
     // Act in a separate task, so that the action is completed even if the client disconnects.
@@ -73,7 +73,7 @@ async fn act(
     Ok((StatusCode::ACCEPTED, Json(json!({ "step": step }))))
 }
 
-pub(super) fn owned(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
+pub(super) fn owned_session(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
     let live = app.sessions.get(id).ok_or(ApiError::NotFound("live session"))?;
     if live.owner() != learner.0 {
         return Err(ApiError::NotYours);
@@ -81,9 +81,9 @@ pub(super) fn owned(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSe
     Ok(live)
 }
 
-/// Like [`owned`], but refuses a puzzle's session, because its rules allow only some moves.
-fn controlled(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
-    let live = owned(app, id, learner)?;
+/// Like [`owned_session`], but refuses a puzzle's session, because its rules allow only some moves.
+fn controllable_session(app: &App, id: &str, learner: &Learner) -> Result<Arc<LiveSession>, ApiError> {
+    let live = owned_session(app, id, learner)?;
     if course::lesson::puzzle::is_tag(live.tag()) {
         return Err(ApiError::Conflict(
             "This run belongs to a puzzle. Make your moves on the puzzle’s page.".to_owned(),
@@ -106,7 +106,7 @@ async fn pause_holder(
     learner: Learner,
     Json(body): Json<PauseHolder>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = controlled(&app, &id, &learner)?;
+    let live = controllable_session(&app, &id, &learner)?;
     let pausing = tokio::spawn(async move { live.pause_holder(&body.schedule, body.seconds).await });
     Ok((StatusCode::ACCEPTED, Json(json!({ "replica": pausing.await.map_err(ApiError::lab)?? }))))
 }
@@ -122,7 +122,7 @@ async fn fire_again(
     learner: Learner,
     Json(body): Json<FireAgain>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = controlled(&app, &id, &learner)?;
+    let live = controllable_session(&app, &id, &learner)?;
     let firing = tokio::spawn(async move { live.fire_again(&body.schedule).await });
     Ok((StatusCode::ACCEPTED, Json(json!({ "fire_ms": firing.await.map_err(ApiError::lab)??.fire_ms }))))
 }
@@ -135,13 +135,13 @@ struct UndoQuery {
 
 /// Undoes the learner's last moves in a step-by-step session, and waits until the previous state is restored. The
 /// response has the earliest undone move, the number of remaining moves, the elapsed time, and the last event.
-async fn back(
+async fn undo(
     State(app): State<App>,
     Path(id): Path<String>,
     Query(UndoQuery { count }): Query<UndoQuery>,
     learner: Learner,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let live = controlled(&app, &id, &learner)?;
+    let live = controllable_session(&app, &id, &learner)?;
     let began = Instant::now();
     let log = live.log();
     let undoing = tokio::spawn(async move { live.undo_actions(count.unwrap_or(1)).await });
@@ -158,7 +158,7 @@ async fn back(
 }
 
 /// Why an action is not allowed in a live session, or `None` if it is allowed.
-pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
+pub(super) fn why_only_in_files(action: &Action) -> Option<&'static str> {
     match action {
         Action::Sql(_) | Action::Redis { .. } => Some("SQL and Redis commands are only allowed in scenario files."),
         Action::Advance(Advance { limit_ms, .. }) | Action::Chaos { limit_ms, .. } if *limit_ms > MAX_LIMIT_MS => {

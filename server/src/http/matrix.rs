@@ -41,8 +41,8 @@ use crate::matrix::queue::StartError;
 
 /// The rate limit for requests from one learner that change the matrix. It is high, because learners enter their
 /// predictions for a whole row in quick succession.
-const PER_SECOND: u64 = 20;
-const BURST: u32 = 60;
+const REQUESTS_PER_SECOND: u64 = 20;
+const RATE_LIMIT_BURST: u32 = 60;
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
@@ -50,7 +50,7 @@ pub fn router() -> Router<App> {
         .route("/api/matrix/page", post(submit_in_background))
         .route("/api/matrix/predictions", post(predict))
         .route("/api/matrix/runs", post(run).delete(cancel));
-    let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
+    let changes = rate_limited(changes, RATE_LIMIT_BURST, 1000 / REQUESTS_PER_SECOND);
     Router::new()
         .route("/matrix", get(page))
         .route("/api/matrix", get(cells))
@@ -81,22 +81,20 @@ struct Params {
 impl Params {
     /// Shows more rows or columns if the address names one of them.
     fn into_query(self) -> Result<MatrixQuery, ApiError> {
-        let cell = self.cell.as_deref().map(cell).transpose()?;
+        let cell = self.cell.as_deref().map(parse_cell).transpose()?;
         if let Some(name) = &self.strategy {
             check_strategy(name)?;
         }
         let fault = cell.as_ref().map(|cell| &cell.fault).or(self.fault.as_ref());
         let fault = fault.map(|name| MatrixBoard::fault(name)).transpose()?;
         let rows = if fault.is_none_or(|fault| fault.incident.is_some()) { self.rows } else { Subset::All };
-        let mut named = self.strategy.iter().chain(cell.as_ref().map(|cell| &cell.strategy));
-        let has_main_lock = self
-            .race
-            .as_deref()
-            .and_then(faults::find)
-            .or(fault)
+        let mut named_strategies = self.strategy.iter().chain(cell.as_ref().map(|cell| &cell.strategy));
+        let selected_fault = self.race.as_deref().and_then(faults::find).or(fault);
+        let has_main_lock = selected_fault
             .is_none_or(|fault| strategy::ALL.iter().any(|info| is_main(info.name) && fault.concerns(info)));
-        let columns = if has_main_lock && named.all(|name| is_main(name)) { self.columns } else { Subset::All };
-        let guard = guard(self.guard.as_deref())?;
+        let columns =
+            if has_main_lock && named_strategies.all(|name| is_main(name)) { self.columns } else { Subset::All };
+        let guard = parse_guard(self.guard.as_deref())?;
         let fault = self.fault.filter(|_| cell.is_none());
         Ok(MatrixQuery { guard, retry: self.retry, cell, fault, race: self.race, rows, columns })
     }
@@ -105,7 +103,7 @@ impl Params {
 /// The API always works on all rows and columns.
 fn full_matrix(guard_name: Option<&str>, retry: Retry) -> Result<MatrixQuery, ApiError> {
     Ok(MatrixQuery {
-        guard: guard(guard_name)?,
+        guard: parse_guard(guard_name)?,
         retry,
         rows: Subset::All,
         columns: Subset::All,
@@ -113,14 +111,14 @@ fn full_matrix(guard_name: Option<&str>, retry: Retry) -> Result<MatrixQuery, Ap
     })
 }
 
-fn guard(text: Option<&str>) -> Result<Option<Guard>, ApiError> {
+fn parse_guard(text: Option<&str>) -> Result<Option<Guard>, ApiError> {
     match text {
         None | Some("none") => Ok(None),
         Some(text) => text.parse().map(Some).map_err(|error| ApiError::Bad(format!("{error}"))),
     }
 }
 
-fn cell(text: &str) -> Result<CellName, ApiError> {
+fn parse_cell(text: &str) -> Result<CellName, ApiError> {
     let name: CellName = text.parse().map_err(ApiError::Bad)?;
     check_strategy(&name.strategy)?;
     MatrixBoard::fault(&name.fault)?;
@@ -221,12 +219,12 @@ async fn submit_form(
     learner: Learner,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let done = async {
+    let result = async {
         let query = params.into_query()?;
-        execute(&app, &learner, &query, command(&fields)?).await?;
+        execute(&app, &learner, &query, parse_command(&fields)?).await?;
         Ok::<_, ApiError>(query.after(&fields))
     };
-    match done.await {
+    match result.await {
         Ok(query) => Redirect::to(&query.href()).into_response(),
         Err(error) => problem(error),
     }
@@ -240,20 +238,20 @@ async fn submit_in_background(
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Result<StatusCode, ApiError> {
     let query = params.into_query()?;
-    execute(&app, &learner, &query, command(&fields)?).await?;
+    execute(&app, &learner, &query, parse_command(&fields)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn command(fields: &[(String, String)]) -> Result<MatrixCommand, ApiError> {
+fn parse_command(fields: &[(String, String)]) -> Result<MatrixCommand, ApiError> {
     let unknown =
         || ApiError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
     let [(name, value)] = fields else { return Err(unknown()) };
     Ok(match name.as_str() {
         "predict" => {
             let (name, word) = value.rsplit_once('/').ok_or_else(unknown)?;
-            MatrixCommand::Guess(cell(name)?, Guess::named(word).ok_or_else(unknown)?)
+            MatrixCommand::Guess(parse_cell(name)?, Guess::named(word).ok_or_else(unknown)?)
         }
-        "run" => MatrixCommand::Run(RunTarget::Cell(cell(value)?)),
+        "run" => MatrixCommand::Run(RunTarget::Cell(parse_cell(value)?)),
         "run-row" => MatrixCommand::Run(RunTarget::Row(value.clone())),
         "run-column" => MatrixCommand::Run(RunTarget::Column(value.clone())),
         "run-all" => MatrixCommand::Run(RunTarget::All),
@@ -323,7 +321,7 @@ async fn predict(
         (None, Some(covered)) => Guess::Covered(covered),
         _ => return Err(ApiError::Bad("Give either `outcome` (once, late, twice or never) or `covered`.".to_owned())),
     };
-    let command = MatrixCommand::Guess(cell(&body.cell)?, guess);
+    let command = MatrixCommand::Guess(parse_cell(&body.cell)?, guess);
     execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, command).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -348,7 +346,7 @@ async fn run(
     Json(body): Json<RunBody>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let target = match (body.cell, body.row, body.column, body.all, body.race) {
-        (Some(name), None, None, false, None) => RunTarget::Cell(cell(&name)?),
+        (Some(name), None, None, false, None) => RunTarget::Cell(parse_cell(&name)?),
         (None, Some(row), None, false, None) => RunTarget::Row(row),
         (None, None, Some(column), false, None) => RunTarget::Column(column),
         (None, None, None, true, None) => RunTarget::All,

@@ -96,21 +96,20 @@ use crate::tutor::finale::Finale;
 use crate::tutor::times::LockTimes;
 
 /// The longest request body in bytes. Imports have their own limits.
-const BODY_LIMIT: usize = 64 * 1024;
+const MAX_BODY_BYTES: usize = 64 * 1024;
 /// How long a client may pause while it sends a request body.
-const BODY_IDLE_LIMIT: Duration = Duration::from_secs(10);
+const BODY_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an ordinary request may take. The limit is high, because the first live session may have to start its
 /// stores.
-const REQUEST_LIMIT: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a request may take that waits for its turn.
-const SLOW_LIMIT: Duration = Duration::from_secs(150);
+const SLOW_REQUEST_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The state that all handlers share.
 #[derive(Clone)]
 pub(crate) struct App {
-    /// The accepted host names.
-    pub(crate) names: Arc<origin::AllowedHosts>,
+    pub(crate) allowed_hosts: Arc<origin::AllowedHosts>,
     pub(crate) lab: Arc<Lab>,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) archive: RunArchive,
@@ -151,7 +150,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(puzzle::router())
         .merge(pages::router())
         .layer(compression(CompressionLevel::Default))
-        .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_LIMIT));
+        .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_TIMEOUT));
     // Grading, moves, regression tests and searches get a longer timeout, because they wait for real stores and leases.
     // So does the start of a lab, which may wait for those of a whole class.
     let slow = homework::router()
@@ -159,11 +158,11 @@ pub(crate) fn router(app: App) -> Router {
         .merge(regression::router())
         .merge(search::router())
         .merge(lab::router())
-        .merge(live::starts())
+        .merge(live::lab_start_router())
         .merge(moves::router())
-        .merge(pages::starts())
+        .merge(pages::lab_start_router())
         .layer(compression(CompressionLevel::Default))
-        .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, SLOW_LIMIT));
+        .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, SLOW_REQUEST_TIMEOUT));
     Router::new()
         .merge(ordinary)
         .merge(slow)
@@ -172,7 +171,7 @@ pub(crate) fn router(app: App) -> Router {
         .route("/healthz", get(health))
         .route("/metrics", get(metrics::show))
         .fallback_service(site)
-        .layer(DefaultBodyLimit::max(BODY_LIMIT))
+        .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .layer(map_request(limit_idle_body))
         .layer(from_fn_with_state(app.clone(), rejections::name_full_disk))
         .layer(from_fn(rejections::explain))
@@ -195,13 +194,13 @@ fn compression(level: CompressionLevel) -> CompressionLayer<impl Predicate + Sen
 
 /// Make the request body fail if the client stops sending.
 async fn limit_idle_body(request: Request) -> Request {
-    request.map(|body| Body::new(TimeoutBody::new(BODY_IDLE_LIMIT, body)))
+    request.map(|body| Body::new(TimeoutBody::new(BODY_IDLE_TIMEOUT, body)))
 }
 
 /// The health check: looks at the disk, pings the lab's own database, and reports the number of live sessions.
 async fn health(State(app): State<App>) -> Response {
     let detail = match engine::disk::short(app.lab.data_dir().root()) {
-        Some(lack) => format!("The lab cannot start a run, because {lack}."),
+        Some(shortage) => format!("The lab cannot start a run, because {shortage}."),
         None => match app.archive.ping().await {
             Ok(()) => return format!("ok\nlive sessions: {}\n", app.sessions.count()).into_response(),
             Err(error) => format!("The lab's database does not respond: {error}"),

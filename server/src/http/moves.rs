@@ -15,7 +15,7 @@ use serde::Deserialize;
 
 use super::App;
 use super::learner::Learner;
-use super::live::only_in_files;
+use super::live::why_only_in_files;
 use super::pages::{not_opened, problem, show};
 use super::problem::ApiError;
 
@@ -48,7 +48,7 @@ impl MovesQuery {
             move_list::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
         // Links of earlier releases wait for the time that passed while a store was down.
         let is_short_wait = |action: &Action| matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)));
-        match actions.iter().filter(|action| !is_short_wait(action)).find_map(only_in_files) {
+        match actions.iter().filter(|action| !is_short_wait(action)).find_map(why_only_in_files) {
             Some(why) => Err(ApiError::Bad(why.to_owned())),
             None => Ok((setup, actions)),
         }

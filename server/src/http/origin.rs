@@ -23,16 +23,16 @@ pub struct AllowedHosts(Vec<String>);
 
 impl AllowedHosts {
     /// Accept the loopback names, the addresses that the lab listens on, and the names in `AEGIS_ALLOWED_HOSTS`.
-    pub fn new(listen: IpAddr, further: &[String]) -> Self {
+    pub fn new(listen: IpAddr, extra_names: &[String]) -> Self {
         let mut names = vec!["localhost".to_owned(), "127.0.0.1".to_owned(), "[::1]".to_owned()];
         for address in listening_on(listen) {
-            let own = in_url(address);
-            if !names.contains(&own) {
-                names.push(own);
+            let host = in_url(address);
+            if !names.contains(&host) {
+                names.push(host);
             }
         }
         // Skip empty names: an empty `AEGIS_ALLOWED_HOSTS` parses as one empty string.
-        names.extend(further.iter().filter(|name| !name.is_empty()).cloned());
+        names.extend(extra_names.iter().filter(|name| !name.is_empty()).cloned());
         AllowedHosts(names)
     }
 
@@ -94,8 +94,8 @@ fn is_port(text: &str) -> bool {
 /// Rejects a scheme or port.
 pub fn host_name(text: &str) -> Result<String, String> {
     let name = text.trim().to_ascii_lowercase();
-    let bare = name.strip_prefix('[').and_then(|name| name.strip_suffix(']'));
-    let is_valid = match bare {
+    let ipv6_text = name.strip_prefix('[').and_then(|name| name.strip_suffix(']'));
+    let is_valid = match ipv6_text {
         Some(address) => address.parse::<Ipv6Addr>().is_ok(),
         None => name.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._".contains(&b)),
     };
@@ -106,9 +106,9 @@ pub fn host_name(text: &str) -> Result<String, String> {
 }
 
 /// Why a request is refused, or `None` if it is allowed.
-fn refusal(names: &AllowedHosts, method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Cow<'static, str>> {
+fn refusal(allowed_hosts: &AllowedHosts, method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Cow<'static, str>> {
     // Reject a header that is repeated or not ASCII. Browsers never send the checked headers that way.
-    let single = |name: &str| {
+    let single_header = |name: &str| {
         let mut values = headers.get_all(name).iter();
         match (values.next(), values.next()) {
             (None, _) => Ok(None),
@@ -116,12 +116,14 @@ fn refusal(names: &AllowedHosts, method: &Method, uri: &Uri, headers: &HeaderMap
             (Some(_), Some(_)) => Err(()),
         }
     };
-    let (Ok(host), Ok(origin), Ok(site)) = (single("host"), single("origin"), single("sec-fetch-site")) else {
+    let (Ok(host), Ok(origin), Ok(site)) =
+        (single_header("host"), single_header("origin"), single_header("sec-fetch-site"))
+    else {
         return Some("One of the headers Host, Origin and Sec-Fetch-Site is invalid or was sent twice.".into());
     };
     let host = host.or_else(|| uri.authority().map(|authority| authority.as_str()));
     let Some(host) = host else { return Some("The request has no Host header.".into()) };
-    if !names.contains(host) {
+    if !allowed_hosts.contains(host) {
         let name = host_of(host);
         return Some(
             format!(
@@ -132,27 +134,28 @@ fn refusal(names: &AllowedHosts, method: &Method, uri: &Uri, headers: &HeaderMap
         );
     }
     if let Some(origin) = origin {
-        let same = origin.split_once("://").is_some_and(|(_, authority)| authority.eq_ignore_ascii_case(host));
-        if !same {
+        let is_same_origin =
+            origin.split_once("://").is_some_and(|(_, authority)| authority.eq_ignore_ascii_case(host));
+        if !is_same_origin {
             let why = "The request comes from another site's page. Only pages of the lab may send it. If the lab is \
                 behind a proxy, that proxy must pass on the header Host unchanged.";
             return Some(why.into());
         }
     }
-    let changes = !matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS);
-    let ours = matches!(site, None | Some("same-origin" | "none"));
+    let changes_state = !matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS);
+    let is_from_own_site = matches!(site, None | Some("same-origin" | "none"));
     // Allow a user to follow a link from another site. Refuse other cross-site requests, such as image loads, because
     // opening `/lab` starts processes.
     let follows_link = headers.get("sec-fetch-mode").is_some_and(|mode| mode == "navigate")
         && headers.get("sec-fetch-dest").is_some_and(|dest| dest == "document");
-    if !ours && (changes || !follows_link) {
+    if !is_from_own_site && (changes_state || !follows_link) {
         return Some("The request comes from another site's page. Only pages of the lab may send it.".into());
     }
     None
 }
 
 pub async fn check(State(app): State<App>, request: Request, next: Next) -> Response {
-    match refusal(&app.names, request.method(), request.uri(), request.headers()) {
+    match refusal(&app.allowed_hosts, request.method(), request.uri(), request.headers()) {
         None => next.run(request).await,
         // Send bare HTML, because the browser's requests for styles and scripts would be refused too.
         Some(why) if wants_page(request.method(), request.uri().path(), request.headers()) => {
@@ -169,9 +172,9 @@ mod tests {
     use super::*;
 
     fn check_headers(method: Method, headers: &[(&'static str, &str)]) -> Option<Cow<'static, str>> {
-        let names = AllowedHosts::new(IpAddr::from([127, 0, 0, 1]), &["lab.example".to_owned(), String::new()]);
+        let allowed_hosts = AllowedHosts::new(IpAddr::from([127, 0, 0, 1]), &["lab.example".to_owned(), String::new()]);
         let headers = headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
-        refusal(&names, &method, &Uri::from_static("/lab"), &headers)
+        refusal(&allowed_hosts, &method, &Uri::from_static("/lab"), &headers)
     }
 
     #[test]
@@ -200,13 +203,13 @@ mod tests {
     fn lab_that_listens_everywhere_accepts_its_own_addresses() {
         let [everywhere, loopback] = [IpAddr::from([0, 0, 0, 0]), IpAddr::from([127, 0, 0, 1])];
         assert_eq!(listening_on(loopback), [loopback]);
-        let names = AllowedHosts::new(everywhere, &[]);
+        let allowed_hosts = AllowedHosts::new(everywhere, &[]);
         // On a machine without a network, there are no addresses, so this loop checks nothing.
         for address in listening_on(everywhere) {
             assert!(address.is_ipv4() && !address.is_loopback(), "{address} is no use to other machines");
-            assert!(names.contains(&format!("{address}:3000")));
+            assert!(allowed_hosts.contains(&format!("{address}:3000")));
         }
-        assert!(!names.contains("0.0.0.0") && !names.contains("evil.example"));
+        assert!(!allowed_hosts.contains("0.0.0.0") && !allowed_hosts.contains("evil.example"));
     }
 
     #[test]
@@ -220,14 +223,14 @@ mod tests {
 
     #[test]
     fn repeated_and_unreadable_headers_are_refused() {
-        let names = AllowedHosts::new(IpAddr::from([127, 0, 0, 1]), &[]);
+        let allowed_hosts = AllowedHosts::new(IpAddr::from([127, 0, 0, 1]), &[]);
         let check_headers = |more: &[(&'static str, &[u8])]| {
             let mut headers = HeaderMap::new();
             headers.insert("host", "localhost".parse().unwrap());
             for (name, value) in more {
                 headers.append(*name, axum::http::HeaderValue::from_bytes(value).unwrap());
             }
-            refusal(&names, &Method::POST, &Uri::from_static("/lab"), &headers)
+            refusal(&allowed_hosts, &Method::POST, &Uri::from_static("/lab"), &headers)
         };
         assert_eq!(check_headers(&[]), None);
         for more in [("host", &b"evil.example"[..]), ("origin", b"http://\xff"), ("sec-fetch-site", b"\xff")] {

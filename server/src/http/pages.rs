@@ -16,7 +16,7 @@ use domain::event::{Blame, CloseReason, Event, Kind};
 use super::App;
 use super::headers::page_policy;
 use super::learner::Learner;
-use super::live::owned;
+use super::live::owned_session;
 use super::problem::ApiError;
 use super::runs::{check_owner, is_owner, named_events, quick_compression};
 use crate::live::OpenError;
@@ -33,13 +33,13 @@ pub fn router() -> Router<App> {
 }
 
 /// The routes that wait until a lab has started.
-pub fn starts() -> Router<App> {
+pub fn lab_start_router() -> Router<App> {
     Router::new().route("/runs/{id}/latest", get(latest))
 }
 
 /// Returns the handler that renders the 404 page.
 pub fn fallback(app: &App) -> MethodRouter {
-    get(async || answer(StatusCode::NOT_FOUND, Page::Missing)).with_state(app.clone())
+    get(async || render_with_status(StatusCode::NOT_FOUND, Page::Missing)).with_state(app.clone())
 }
 
 /// Responds when a live session could not be opened. If the session limit is reached, shows a waiting page that retries
@@ -83,7 +83,7 @@ async fn latest(State(app): State<App>, Path(id): Path<String>) -> Response {
 async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
     let ended = async {
         check_owner(&app, &id, &learner).await?;
-        if let Ok(live) = owned(&app, &id, &learner) {
+        if let Ok(live) = owned_session(&app, &id, &learner) {
             if live.tag().is_none() {
                 app.sessions.forget_links(&learner.0);
             }
@@ -98,23 +98,23 @@ async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learne
 /// Compares two runs. If the URL names only one run, shows a list from which to pick the second.
 async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String)>>, learner: Learner) -> Response {
     let ids: Vec<String> = query.into_iter().filter(|(name, _)| name == "run").map(|(_, id)| id).collect();
-    let shown = async {
+    let page = async {
         match ids.as_slice() {
-            [one] => {
+            [only_id] => {
                 let others = app.archive.list(&learner.0).await?;
-                Ok(Page::CompareWith(Box::new(compared(&app, one).await?), others))
+                Ok(Page::CompareWith(Box::new(load_compared_run(&app, only_id).await?), others))
             }
             [a, b] => {
-                let runs = [compared(&app, a).await?, compared(&app, b).await?];
+                let runs = [load_compared_run(&app, a).await?, load_compared_run(&app, b).await?];
                 Ok(Page::Compare(Box::new(runs)))
             }
             _ => Err(ApiError::Bad(format!("Select exactly two runs to compare. You selected {}.", ids.len()))),
         }
     };
-    shown.await.map_or_else(problem, show)
+    page.await.map_or_else(problem, show)
 }
 
-async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
+async fn load_compared_run(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
     let events = named_events(app, id).await?;
     let id = id.to_owned();
     let read = move || {
@@ -142,10 +142,10 @@ async fn runs(State(app): State<App>, learner: Learner) -> Response {
 }
 
 pub(super) fn show(page: Page) -> Response {
-    answer(StatusCode::OK, page)
+    render_with_status(StatusCode::OK, page)
 }
 
-fn answer(status: StatusCode, page: Page) -> Response {
+fn render_with_status(status: StatusCode, page: Page) -> Response {
     let reload_port = crate::cargo_leptos::reload_port();
     let policy = [(header::CONTENT_SECURITY_POLICY, page_policy(reload_port))];
     (status, policy, Html(document(page, reload_port))).into_response()
@@ -176,5 +176,5 @@ pub(super) fn problem(error: ApiError) -> Response {
 }
 
 pub(super) fn refused(status: StatusCode, title: &str, detail: String, whose: Blame) -> Response {
-    answer(status, Page::Problem(PageProblem { title: title.to_owned(), detail, whose }))
+    render_with_status(status, Page::Problem(PageProblem { title: title.to_owned(), detail, whose }))
 }

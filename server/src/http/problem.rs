@@ -83,10 +83,10 @@ impl From<RunArchiveError> for ApiError {
 }
 
 /// The content type of an RFC 9457 error response.
-pub(super) const PROBLEM: &str = "application/problem+json";
+pub(super) const PROBLEM_CONTENT_TYPE: &str = "application/problem+json";
 
 /// The maximum length of an error response's `detail` field, in characters.
-const MAX_DETAIL: usize = 2000;
+const MAX_DETAIL_CHARS: usize = 2000;
 
 #[derive(Serialize)]
 struct ProblemDetails {
@@ -104,9 +104,9 @@ impl IntoResponse for ApiError {
     }
 }
 
-/// Truncates an error message to `MAX_DETAIL` characters, because it may quote very long input.
+/// Truncates an error message to `MAX_DETAIL_CHARS` characters, because it may quote very long input.
 fn shortened(detail: String) -> String {
-    match detail.char_indices().nth(MAX_DETAIL) {
+    match detail.char_indices().nth(MAX_DETAIL_CHARS) {
         Some((end, _)) => format!("{} ...", &detail[..end]),
         None => detail,
     }
@@ -114,7 +114,7 @@ fn shortened(detail: String) -> String {
 
 pub(super) fn respond(status: StatusCode, title: &'static str, detail: String, whose: Blame) -> Response {
     let body = ProblemDetails { title, status: status.as_u16(), detail: shortened(detail), whose };
-    (status, [(header::CONTENT_TYPE, PROBLEM)], Json(body)).into_response()
+    (status, [(header::CONTENT_TYPE, PROBLEM_CONTENT_TYPE)], Json(body)).into_response()
 }
 
 /// Formats an error with all its causes in one line.

@@ -14,13 +14,13 @@ use super::rate::rate_limited;
 use crate::tutor::puzzle::KnownEvents;
 
 /// The rate limit for the commands of one learner.
-const BURST: u32 = 60;
-const INTERVAL_MS: u64 = 100;
+const RATE_LIMIT_BURST: u32 = 60;
+const RATE_LIMIT_INTERVAL_MS: u64 = 100;
 
 pub fn router() -> Router<App> {
     let routes =
         Router::new().route("/api/puzzles/{id}", post(command)).route("/puzzles/{id}/solution", post(solution));
-    rate_limited(routes, BURST, INTERVAL_MS)
+    rate_limited(routes, RATE_LIMIT_BURST, RATE_LIMIT_INTERVAL_MS)
 }
 
 async fn command(

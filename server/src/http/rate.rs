@@ -46,11 +46,17 @@ impl KeyExtractor for LimitBy {
 pub(super) fn rate_limited(routes: Router<App>, burst: u32, interval_ms: u64) -> Router<App> {
     let interval_ns = interval_ms * 1_000_000;
     // The outer limit comes first, so that a learner's refused requests do not use up what the address has left.
-    let (class_burst, class_ns) = (burst * LEARNERS_PER_ADDRESS, interval_ns / u64::from(LEARNERS_PER_ADDRESS));
-    limited(limited(routes, LimitBy::Addresses, class_burst, class_ns), LimitBy::Learners, burst, interval_ns)
+    let (address_burst, address_interval_ns) =
+        (burst * LEARNERS_PER_ADDRESS, interval_ns / u64::from(LEARNERS_PER_ADDRESS));
+    with_limit(
+        with_limit(routes, LimitBy::Addresses, address_burst, address_interval_ns),
+        LimitBy::Learners,
+        burst,
+        interval_ns,
+    )
 }
 
-fn limited(routes: Router<App>, limit_by: LimitBy, burst: u32, interval_ns: u64) -> Router<App> {
+fn with_limit(routes: Router<App>, limit_by: LimitBy, burst: u32, interval_ns: u64) -> Router<App> {
     let mut config = GovernorConfigBuilder::default().key_extractor(limit_by);
     let Some(limit) = config.per_nanosecond(interval_ns).burst_size(burst).finish() else { return routes };
     routes.layer(GovernorLayer::new(limit).error_handler(|error| match error {

@@ -18,9 +18,9 @@ use super::runs::named_events;
 use crate::fair_queue::FairQueue;
 
 /// The timeout for each of two phases: waiting for other regression tests to finish, and running this one.
-const LIMIT: Duration = Duration::from_secs(60);
+const PHASE_TIMEOUT: Duration = Duration::from_secs(60);
 
-static CHECKING: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(1));
+static VERIFICATION_QUEUE: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(1));
 
 pub fn router() -> Router<App> {
     Router::new().route("/api/runs/{id}/regression-test", post(write))
@@ -40,7 +40,7 @@ async fn write(
     let events = named_events(&app, &id).await?;
     let busy =
         |_| ApiError::Full("The lab is busy verifying other regression tests. Try again in a minute.".to_owned());
-    let permit = timeout(LIMIT, CHECKING.take(&learner.0)).await.map_err(busy)?;
+    let permit = timeout(PHASE_TIMEOUT, VERIFICATION_QUEUE.take(&learner.0)).await.map_err(busy)?;
     // Run the test in a separate task, so that it cleans up even if the request times out or the client disconnects.
     let cancel = app.shutdown.child_token();
     let _cancel_on_drop = cancel.clone().drop_guard();
@@ -48,9 +48,9 @@ async fn write(
         let _permit = permit;
         regression::write(&app.lab, &events, &params.schedule, &cancel).await
     });
-    let written = match timeout(LIMIT, writing).await {
+    let written = match timeout(PHASE_TIMEOUT, writing).await {
         Ok(written) => written.map_err(ApiError::lab)?,
-        Err(_) => Err(RegressionError::NotRepeated(regression::ReplayError::OverLimit(LIMIT))),
+        Err(_) => Err(RegressionError::NotRepeated(regression::ReplayError::OverLimit(PHASE_TIMEOUT))),
     };
     let test = written.map_err(|error| ApiError::Conflict(error.to_string()))?;
     Ok(Json(TestFile { name: format!("{}.toml", test.name), text: test.toml }))

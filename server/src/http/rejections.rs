@@ -9,22 +9,26 @@ use axum::response::Response;
 use domain::event::Blame;
 use engine::disk;
 
-use super::problem::{PROBLEM, respond};
-use super::{App, BODY_LIMIT, lesson, pages, runs};
+use super::problem::{PROBLEM_CONTENT_TYPE, respond};
+use super::{App, MAX_BODY_BYTES, lesson, pages, runs};
 
 /// The maximum length of the framework's error text, in bytes. Longer text is ignored.
-const MAX_TEXT: usize = 2048;
+const MAX_ERROR_TEXT_BYTES: usize = 2048;
 
 const NOT_FOUND_TEXT: &str = "There is nothing at this address. GET /api/runs lists your runs.";
 
 /// Rewrites the framework's plain-text or empty error responses. Browser navigations get an HTML page. All other
 /// requests get JSON problem details.
 pub async fn explain(request: Request, next: Next) -> Response {
-    let page = wants_page(request.method(), request.uri().path(), request.headers());
+    let wants_html = wants_page(request.method(), request.uri().path(), request.headers());
     let uri = request.uri().clone();
     let response = next.run(request).await;
-    let kind = response.headers().get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
-    if kind.starts_with(PROBLEM) || kind.starts_with("text/html") {
+    let content_type = response
+        .headers()
+        .get(header::CONTENT_TYPE)
+        .and_then(|content_type| content_type.to_str().ok())
+        .unwrap_or_default();
+    if content_type.starts_with(PROBLEM_CONTENT_TYPE) || content_type.starts_with("text/html") {
         return response;
     }
     let (title, whose) = match response.status() {
@@ -38,34 +42,38 @@ pub async fn explain(request: Request, next: Next) -> Response {
         _ => return response,
     };
     let (mut parts, body) = response.into_parts();
-    let text = to_bytes(body, MAX_TEXT).await.unwrap_or_default();
+    let text = to_bytes(body, MAX_ERROR_TEXT_BYTES).await.unwrap_or_default();
     let detail = match parts.status {
-        StatusCode::PAYLOAD_TOO_LARGE => too_long(uri.path()),
+        StatusCode::PAYLOAD_TOO_LARGE => too_long_message(uri.path()),
         status => detail(status, String::from_utf8_lossy(&text).trim()),
     };
-    let answer = match page {
+    let replacement = match wants_html {
         true => pages::refused(parts.status, title, detail, whose),
         false => respond(parts.status, title, detail, whose),
     };
     for name in [header::CONTENT_TYPE, header::CONTENT_LENGTH] {
         parts.headers.remove(name);
     }
-    let (new, body) = answer.into_parts();
-    parts.headers.extend(new.headers);
+    let (new_parts, body) = replacement.into_parts();
+    parts.headers.extend(new_parts.headers);
     Response::from_parts(parts, body)
 }
 
 /// An internal error does not tell its cause. If the disk is full, the response says so instead.
 pub(super) async fn name_full_disk(State(app): State<App>, request: Request, next: Next) -> Response {
-    let page = wants_page(request.method(), request.uri().path(), request.headers());
+    let wants_html = wants_page(request.method(), request.uri().path(), request.headers());
     let response = next.run(request).await;
     let status = response.status();
     if status != StatusCode::INTERNAL_SERVER_ERROR {
         return response;
     }
-    let Some(lack) = disk::short(app.lab.data_dir().root()) else { return response };
-    let (title, detail) = ("The disk is full", format!("The lab could not handle this request, because {lack}."));
-    if page { pages::refused(status, title, detail, Blame::Lab) } else { respond(status, title, detail, Blame::Lab) }
+    let Some(shortage) = disk::short(app.lab.data_dir().root()) else { return response };
+    let (title, detail) = ("The disk is full", format!("The lab could not handle this request, because {shortage}."));
+    if wants_html {
+        pages::refused(status, title, detail, Blame::Lab)
+    } else {
+        respond(status, title, detail, Blame::Lab)
+    }
 }
 
 /// Whether the request comes from a browser that expects an HTML page.
@@ -74,18 +82,18 @@ pub(super) fn wants_page(method: &Method, path: &str, headers: &HeaderMap) -> bo
     method == Method::GET && !path.starts_with("/api/") && accepts.contains("text/html")
 }
 
-fn too_long(path: &str) -> String {
+fn too_long_message(path: &str) -> String {
     match path {
         runs::IMPORT_PATH => {
-            format!("This file is larger than {} MB. Choose a run that Aegis exported.", runs::IMPORT_LIMIT >> 20)
+            format!("This file is larger than {} MB. Choose a run that Aegis exported.", runs::MAX_IMPORT_BYTES >> 20)
         }
         lesson::PROGRESS_PATH => {
             format!(
                 "This file is larger than {} MB. Choose a progress file that Aegis exported.",
-                lesson::PROGRESS_LIMIT >> 20
+                lesson::MAX_PROGRESS_BYTES >> 20
             )
         }
-        _ => format!("The text or file is larger than {} kB. Shorten it.", BODY_LIMIT >> 10),
+        _ => format!("The text or file is larger than {} kB. Shorten it.", MAX_BODY_BYTES >> 10),
     }
 }
 

@@ -29,14 +29,14 @@ use crate::fair_queue::FairQueue;
 use crate::live;
 
 /// The maximum number of events in one response.
-const PAGE: usize = 5_000;
+const MAX_EVENTS_PER_PAGE: usize = 5_000;
 /// The maximum size of an imported file, in bytes. Exports of live sessions fit, because a session starts a new log
 /// after about 50,000 events.
-pub(super) const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
+pub(super) const MAX_IMPORT_BYTES: usize = 64 * 1024 * 1024;
 pub(super) const IMPORT_PATH: &str = "/api/runs/import";
 
 /// Limits the number of concurrent imports. Further requests wait for a permit.
-static IMPORTS: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(2));
+static IMPORT_QUEUE: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(2));
 
 pub fn router() -> Router<App> {
     Router::new()
@@ -51,7 +51,7 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/moves", get(moves))
         .route("/api/runs/{id}/scenario", get(scenario))
         .route("/api/runs/{id}/export", get(export))
-        .route(IMPORT_PATH, post(import).layer(DefaultBodyLimit::max(IMPORT_LIMIT)))
+        .route(IMPORT_PATH, post(import).layer(DefaultBodyLimit::max(MAX_IMPORT_BYTES)))
 }
 
 /// For answers that grow with a run. At the usual level, compressing them takes longer than computing them.
@@ -137,7 +137,7 @@ async fn log(
     Query(page): Query<LogQuery>,
 ) -> Result<Response, ApiError> {
     let log = find_log(&app, &id).await?;
-    let events = log.page(page.after, page.limit.unwrap_or(PAGE).min(PAGE));
+    let events = log.page(page.after, page.limit.unwrap_or(MAX_EVENTS_PER_PAGE).min(MAX_EVENTS_PER_PAGE));
     let events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
     Ok(if page.packed { domain::packed::pack_events(&events).into_response() } else { Json(events).into_response() })
 }
@@ -224,7 +224,7 @@ async fn import(
     request: Request,
 ) -> Result<(StatusCode, Json<Value>), Response> {
     // Acquire the permit before reading the body, because the body may be large.
-    let _permit = IMPORTS.take(&learner.0).await;
+    let _permit = IMPORT_QUEUE.take(&learner.0).await;
     let body = Bytes::from_request(request, &app).await.map_err(IntoResponse::into_response)?;
     import_file(&app, &learner, body).await.map_err(IntoResponse::into_response)
 }

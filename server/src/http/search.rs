@@ -21,14 +21,14 @@ use super::learner::Learner;
 use super::problem::ApiError;
 use crate::fair_queue::FairQueue;
 
-const QUEUE_LIMIT: Duration = Duration::from_secs(60);
-const SEARCH_LIMIT: Duration = Duration::from_secs(10);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(60);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// The total time limit for the model check and for repeating its result on real stores.
-const TOTAL_LIMIT: Duration = Duration::from_secs(70);
+const TOTAL_TIMEOUT: Duration = Duration::from_secs(70);
 /// The most states that the model checker may explore. This bounds its memory: a state takes a few kilobytes.
 const MAX_STATES: usize = 30_000;
 
-static SEARCHES: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(2));
+static SEARCH_QUEUE: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(2));
 
 pub fn router() -> Router<App> {
     Router::new().route("/api/search/{harm}", post(answer))
@@ -48,7 +48,7 @@ async fn answer(
     setup.apply(&settings);
     let scope = SearchScope::of(&setup).map_err(invalid)?;
     let busy = |_| ApiError::Full("The lab is busy with other searches. Try again in a minute.".to_owned());
-    let permit = timeout(QUEUE_LIMIT, SEARCHES.take(&learner.0)).await.map_err(busy)?;
+    let permit = timeout(QUEUE_TIMEOUT, SEARCH_QUEUE.take(&learner.0)).await.map_err(busy)?;
     // Search in a separate task, so that it cleans up even if the request times out or the client disconnects.
     let cancel = app.shutdown.child_token();
     let cancel_on_drop = cancel.clone().drop_guard();
@@ -56,7 +56,7 @@ async fn answer(
         let _permit = permit;
         search_and_play(&app, &learner, scope, harm, &cancel).await
     });
-    let report = match timeout(TOTAL_LIMIT, &mut task).await {
+    let report = match timeout(TOTAL_TIMEOUT, &mut task).await {
         Ok(report) => report,
         Err(_) => {
             drop(cancel_on_drop);
@@ -73,14 +73,16 @@ async fn search_and_play(
     harm: Harm,
     cancel: &CancellationToken,
 ) -> Result<SearchReport, ApiError> {
-    let (described, stop, began) = (scope.describe(), cancel.clone(), Instant::now());
-    let must_stop = move |states: usize| states >= MAX_STATES || began.elapsed() >= SEARCH_LIMIT || stop.is_cancelled();
+    let (scope_description, stop, began) = (scope.describe(), cancel.clone(), Instant::now());
+    let must_stop =
+        move |states: usize| states >= MAX_STATES || began.elapsed() >= SEARCH_TIMEOUT || stop.is_cancelled();
     let searching = tokio::task::spawn_blocking(move || search(&scope, harm, &must_stop));
-    let searched = searching.await.map_err(ApiError::lab)?.map_err(invalid)?;
-    let report = SearchReport { summary: searched.summary(), moves: Vec::new(), scope: described, real_run: None };
-    let Some(way) = searched.counterexample else { return Ok(report) };
-    let run = counterexample::play(&app.lab, &way.scenario, harm, cancel).await;
+    let search_result = searching.await.map_err(ApiError::lab)?.map_err(invalid)?;
+    let report =
+        SearchReport { summary: search_result.summary(), moves: Vec::new(), scope: scope_description, real_run: None };
+    let Some(found) = search_result.counterexample else { return Ok(report) };
+    let run = counterexample::play(&app.lab, &found.scenario, harm, cancel).await;
     let (confirms, verdict) = counterexample::verdict(&run, harm);
     let id = if run.events.is_empty() { None } else { Some(app.archive.save(Some(&learner.0), &run.events).await?) };
-    Ok(SearchReport { moves: way.moves, real_run: Some(RealRun { id, confirms, verdict }), ..report })
+    Ok(SearchReport { moves: found.moves, real_run: Some(RealRun { id, confirms, verdict }), ..report })
 }

@@ -30,7 +30,7 @@ use super::problem::ApiError;
 use crate::live::WatchGuard;
 
 /// The maximum number of events in one message.
-const BATCH: usize = 500;
+const MAX_EVENTS_PER_MESSAGE: usize = 500;
 /// The maximum number of open event streams across all browsers.
 const MAX_STREAMS: usize = 64;
 /// The maximum number of open event streams per browser. A browser opens at most six connections to a host, so three
@@ -64,8 +64,8 @@ async fn events(
     learner: Learner,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let last = last_event(&headers);
-    let after = last.unwrap_or(start.after);
+    let last_event_id = last_event(&headers);
+    let after = last_event_id.unwrap_or(start.after);
     let (log, watching) = match app.sessions.get(&id) {
         Some(live) => {
             if live.owner() != learner.0 {
@@ -89,7 +89,7 @@ async fn events(
         log,
         after,
         packed: start.packed,
-        permit: app.streams.open(&learner.0, last.is_some(), &app.metrics.streams),
+        permit: app.streams.open(&learner.0, last_event_id.is_some(), &app.metrics.streams),
         _watching: watching,
         sent: app.metrics.events_sent.clone(),
         shutdown: app.shutdown.clone(),
@@ -124,22 +124,22 @@ async fn lesson(State(app): State<App>, learner: Learner, headers: HeaderMap) ->
 }
 
 fn changes(app: &App, learner: &Learner, headers: &HeaderMap, changes: watch::Receiver<u64>) -> Response {
-    let last = last_event(headers);
-    let permit = app.streams.open(&learner.0, last.is_some(), &app.metrics.streams);
-    let known = last.unwrap_or_else(|| *changes.borrow());
-    let state = (changes, known, app.shutdown.clone(), permit);
-    let stream = futures_util::stream::unfold(state, |(mut changes, known, shutdown, permit)| async move {
-        let changed = changes.wait_for(|count| *count != known);
+    let last_event_id = last_event(headers);
+    let permit = app.streams.open(&learner.0, last_event_id.is_some(), &app.metrics.streams);
+    let known_count = last_event_id.unwrap_or_else(|| *changes.borrow());
+    let state = (changes, known_count, app.shutdown.clone(), permit);
+    let stream = futures_util::stream::unfold(state, |(mut changes, known_count, shutdown, permit)| async move {
+        let changed = changes.wait_for(|count| *count != known_count);
         let count = tokio::select! {
             biased;
             () = shutdown.cancelled() => return None,
             count = changed => *count.ok()?,
-            () = replaced(permit.as_ref()) => return None,
+            () = evicted(permit.as_ref()) => return None,
         };
         let message = Message::default().event("changed").id(count.to_string()).data(count.to_string());
         Some((Ok::<_, Infallible>(message), (changes, count, shutdown, permit)))
     });
-    respond(first_message(known).chain(stream))
+    respond(first_message(known_count).chain(stream))
 }
 
 /// The open streams of each browser, oldest first.
@@ -149,18 +149,18 @@ pub struct Streams(Arc<Mutex<BTreeMap<String, VecDeque<CancellationToken>>>>);
 impl Streams {
     /// Gets a permit for a long-lived stream. At the limit, a newly opened page evicts its browser's oldest stream. A
     /// reconnecting page gets `None`, or else pages would keep evicting each other.
-    fn open(&self, learner: &str, reconnects: bool, gauge: &Gauge) -> Option<StreamPermit> {
-        let mut all = self.0.lock();
-        let total: usize = all.values().map(VecDeque::len).sum();
-        let own = all.get(learner).map_or(0, VecDeque::len);
-        if own >= MAX_STREAMS_PER_BROWSER || total >= MAX_STREAMS {
-            let oldest = all.get_mut(learner).filter(|_| !reconnects)?.pop_front()?;
+    fn open(&self, learner: &str, is_reconnect: bool, gauge: &Gauge) -> Option<StreamPermit> {
+        let mut streams = self.0.lock();
+        let total: usize = streams.values().map(VecDeque::len).sum();
+        let own_count = streams.get(learner).map_or(0, VecDeque::len);
+        if own_count >= MAX_STREAMS_PER_BROWSER || total >= MAX_STREAMS {
+            let oldest = streams.get_mut(learner).filter(|_| !is_reconnect)?.pop_front()?;
             oldest.cancel();
         }
-        let replaced = CancellationToken::new();
-        all.entry(learner.to_owned()).or_default().push_back(replaced.clone());
+        let evicted = CancellationToken::new();
+        streams.entry(learner.to_owned()).or_default().push_back(evicted.clone());
         gauge.inc();
-        Some(StreamPermit { streams: self.clone(), learner: learner.to_owned(), replaced, gauge: gauge.clone() })
+        Some(StreamPermit { streams: self.clone(), learner: learner.to_owned(), evicted, gauge: gauge.clone() })
     }
 }
 
@@ -169,14 +169,14 @@ struct StreamPermit {
     streams: Streams,
     learner: String,
     /// Cancelled when a newer stream evicts this one.
-    replaced: CancellationToken,
+    evicted: CancellationToken,
     gauge: Gauge,
 }
 
 /// Waits until a newer stream evicts this one. Returns immediately if the stream has no permit.
-async fn replaced(permit: Option<&StreamPermit>) {
+async fn evicted(permit: Option<&StreamPermit>) {
     if let Some(permit) = permit {
-        permit.replaced.cancelled().await;
+        permit.evicted.cancelled().await;
     }
 }
 
@@ -184,7 +184,7 @@ impl Drop for StreamPermit {
     fn drop(&mut self) {
         self.gauge.dec();
         // Cancel this stream's token, then remove all cancelled tokens from its browser's list.
-        self.replaced.cancel();
+        self.evicted.cancel();
         let mut all = self.streams.0.lock();
         if let Some(own) = all.get_mut(&self.learner) {
             own.retain(|token| !token.is_cancelled());
@@ -220,7 +220,7 @@ impl LogReader {
     async fn next(&mut self) -> Option<Message> {
         loop {
             let mut changed = self.log.changed();
-            let page = self.log.page(self.after, BATCH);
+            let page = self.log.page(self.after, MAX_EVENTS_PER_MESSAGE);
             if let Some(last) = page.last() {
                 self.after = last.seq;
                 self.sent.inc_by(page.len() as u64);
@@ -237,7 +237,7 @@ impl LogReader {
             }
             tokio::select! {
                 () = self.shutdown.cancelled() => return None,
-                () = replaced(self.permit.as_ref()) => return None,
+                () = evicted(self.permit.as_ref()) => return None,
                 changed = changed.changed() => changed.ok()?,
             }
         }
@@ -255,17 +255,17 @@ mod tests {
         let mut first: Vec<StreamPermit> = (0..MAX_STREAMS_PER_BROWSER).map(|_| open(false).unwrap()).collect();
         // At the stream limit, a reconnecting page is refused.
         assert!(open(true).is_none());
-        assert!(first.iter().all(|permit| !permit.replaced.is_cancelled()));
+        assert!(first.iter().all(|permit| !permit.evicted.is_cancelled()));
         // A newly opened page evicts the oldest stream.
         let new = open(false).unwrap();
-        assert!(first[0].replaced.is_cancelled() && !first[1].replaced.is_cancelled());
+        assert!(first[0].evicted.is_cancelled() && !first[1].evicted.is_cancelled());
         assert!(streams.open("another", true, &gauge).is_some());
         // Dropping the evicted stream must not free a permit, because the newer stream now holds it.
         first.remove(0);
         assert!(open(true).is_none());
         drop(new);
         let back = open(true).unwrap();
-        assert!(!back.replaced.is_cancelled());
+        assert!(!back.evicted.is_cancelled());
         drop((first, back));
         assert!(streams.0.lock().is_empty());
         assert_eq!(gauge.get(), 0);

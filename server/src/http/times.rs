@@ -18,13 +18,17 @@ use super::problem::ApiError;
 use super::rate::rate_limited;
 
 /// A change takes up to five requests: one with its values, and one for each run.
-const BURST: u32 = 60;
-const INTERVAL_MS: u64 = 100;
+const RATE_LIMIT_BURST: u32 = 60;
+const RATE_LIMIT_INTERVAL_MS: u64 = 100;
 
 type Values = Query<Vec<(String, String)>>;
 
 pub fn router() -> Router<App> {
-    rate_limited(Router::new().route(PATH, get(page)).route("/api/lesson/times", get(data)), BURST, INTERVAL_MS)
+    rate_limited(
+        Router::new().route(PATH, get(page)).route("/api/lesson/times", get(data)),
+        RATE_LIMIT_BURST,
+        RATE_LIMIT_INTERVAL_MS,
+    )
 }
 
 async fn page(app: State<App>, values: Values, learner: Learner) -> Response {

@@ -16,27 +16,31 @@ pub const REPLICAS: u8 = 2;
 /// `path` is the file, or the folder that contains it.
 pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
     let file = if path.is_dir() { path.join(manifest::FILE) } else { path.to_owned() };
-    let shown = file.display().to_string();
+    let file_name = file.display().to_string();
     if !file.exists() {
-        return Err(format!("{shown} does not exist; name your file, or write one with `aegis app example FOLDER`"));
+        return Err(format!(
+            "{file_name} does not exist; name your file, or write one with `aegis app example FOLDER`"
+        ));
     }
     let text = read_text(&file, manifest::MAX_BYTES)?;
     let Manifest { profile, setup, run, other_store, start_s, items } =
-        Manifest::parse(&text).map_err(|problems| FileProblem::render_all(&problems, &shown))?;
+        Manifest::parse(&text).map_err(|problems| FileProblem::render_all(&problems, &file_name))?;
     let folder = Path::new(".").join(file.parent().unwrap_or(&file));
-    let program =
-        |words: &CommandLine| lock_options::program(words, &folder).map_err(|error| format!("{shown}: {error}"));
-    let run: Vec<_> = run.iter().map(program).collect::<Result<_, _>>()?;
+    let to_program =
+        |words: &CommandLine| lock_options::program(words, &folder).map_err(|error| format!("{file_name}: {error}"));
+    let run: Vec<_> = run.iter().map(to_program).collect::<Result<_, _>>()?;
     let name = name_of(&run[0].folder);
-    let optional = |words: Option<CommandLine>| words.as_ref().map(program).transpose();
+    let to_optional_program = |words: Option<CommandLine>| words.as_ref().map(to_program).transpose();
     let other_store = match other_store {
-        Some(store) => Some(StoreCommands { prepare: optional(store.prepare)?, run: program(&store.run)? }),
+        Some(store) => {
+            Some(StoreCommands { prepare: to_optional_program(store.prepare)?, run: to_program(&store.run)? })
+        }
         None => None,
     };
     Ok(Application {
         name,
         profile,
-        setup: optional(setup)?,
+        setup: to_optional_program(setup)?,
         run,
         other_store,
         start_s,
@@ -50,7 +54,7 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
 fn name_of(folder: &Path) -> String {
     let name = folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
     // Outside ASCII, more than letters must stay: an accent can be a character of its own.
-    let is_gap = |c: char| c.is_ascii_punctuation() || c.is_whitespace() || is_unprintable(c);
-    let words: Vec<&str> = name.split(is_gap).filter(|word| !word.is_empty()).collect();
+    let is_separator = |c: char| c.is_ascii_punctuation() || c.is_whitespace() || is_unprintable(c);
+    let words: Vec<&str> = name.split(is_separator).filter(|word| !word.is_empty()).collect();
     if words.is_empty() { "mine".to_owned() } else { words.join("-").chars().take(30).collect() }
 }

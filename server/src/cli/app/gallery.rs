@@ -28,9 +28,9 @@ use crate::application::run_name;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
 use crate::cli::{gallery, waiting};
 
-/// This file in an application's folder says that its installation has succeeded.
-const INSTALLED: &str = ".installed";
-const STOPPED: &str = "the test was stopped";
+/// This file in an application's folder says that the installation has succeeded.
+const INSTALLED_MARKER_FILE: &str = ".installed";
+const STOPPED_MESSAGE: &str = "the test was stopped";
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -77,18 +77,18 @@ fn plan(args: &Args, set: ExampleSet) -> Result<Vec<Result<GalleryTask, String>>
         ExampleSet::Gallery => examples::gallery(),
         ExampleSet::Recipes => examples::recipes(),
     };
-    let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>()?;
-    let mut earlier = args.update.as_deref().map(results_file::open).transpose()?.unwrap_or_default();
-    let usual = all.into_iter().filter(|example| recorded::find(&example.name).is_some());
-    let chosen: Vec<Example> = if named.is_empty() { usual.collect() } else { named };
+    let named_examples = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>()?;
+    let mut earlier_results = args.update.as_deref().map(results_file::open).transpose()?.unwrap_or_default();
+    let default_examples = all.into_iter().filter(|example| recorded::find(&example.name).is_some());
+    let chosen: Vec<Example> = if named_examples.is_empty() { default_examples.collect() } else { named_examples };
     if let Some(file) = args.update.as_deref().filter(|_| args.resume) {
-        for example in chosen.iter().filter(|example| earlier.contains_key(&example.name)) {
+        for example in chosen.iter().filter(|example| earlier_results.contains_key(&example.name)) {
             judge_again(file, &example.name)?;
         }
-        earlier = results_file::read(file)?;
+        earlier_results = results_file::read(file)?;
     }
     let task = |example: &Example| {
-        let trials = faults_to_test(args, set, &earlier, example);
+        let trials = faults_to_test(args, set, &earlier_results, example);
         if trials.is_empty() {
             output::line(format_args!("{}: all results are up to date", example.name));
             return None;
@@ -111,9 +111,9 @@ fn judge_again(file: &Path, name: &str) -> Result<(), String> {
     })
 }
 
-fn faults_to_test(args: &Args, set: ExampleSet, earlier: &Gallery, example: &Example) -> Vec<Trial> {
+fn faults_to_test(args: &Args, set: ExampleSet, earlier_results: &Gallery, example: &Example) -> Vec<Trial> {
     let name = &example.name;
-    let results = earlier.get(name).filter(|results| results.digest == example.digest);
+    let results = earlier_results.get(name).filter(|results| results.digest == example.digest);
     let resumed = args.update.as_deref().filter(|_| args.resume).zip(results);
     let profile = profile_of(example);
     let is_done = |trial: Trial| {
@@ -138,10 +138,10 @@ fn profile_of(example: &Example) -> Option<Profile> {
 fn install(example: &Example, trials: Vec<Trial>) -> Result<GalleryTask, String> {
     let folder = gallery::cache()?.join("applications").join(&example.name);
     let is_same = |(path, content): &(PathBuf, Vec<u8>)| fs::read(folder.join(path)).is_ok_and(|old| old == *content);
-    if !folder.join(INSTALLED).exists() || !example.files.iter().all(is_same) {
+    if !folder.join(INSTALLED_MARKER_FILE).exists() || !example.files.iter().all(is_same) {
         _ = fs::remove_dir_all(&folder);
         example.install(&folder)?;
-        fs::write(folder.join(INSTALLED), "").map_err(|error| format!("{}: {error}", folder.display()))?;
+        fs::write(folder.join(INSTALLED_MARKER_FILE), "").map_err(|error| format!("{}: {error}", folder.display()))?;
     }
     Ok(GalleryTask {
         application: file::read(&folder, file::REPLICAS)?,
@@ -169,7 +169,8 @@ impl GalleryTest {
     /// Fails if a run is inconclusive.
     async fn measure_all(&self, task: &GalleryTask) -> Result<(), String> {
         let name = &task.application.name;
-        let prepared = super::prepare(task.application.clone(), &self.lab, &self.cancel).await.ok_or(STOPPED)?;
+        let prepared =
+            super::prepare(task.application.clone(), &self.lab, &self.cancel).await.ok_or(STOPPED_MESSAGE)?;
         let prepared = prepared.map_err(|error| error.to_string())?;
         let forecast = async {
             if let Some(forecast) = prepared.forecast(&task.trials, &self.cancel).await {
@@ -177,9 +178,9 @@ impl GalleryTest {
             }
         };
         let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial)));
-        let (ends, ()) =
+        let (results, ()) =
             tokio::join!(waiting::with_status(|| format!("{name}: {}", prepared.awaited()), runs), forecast);
-        ends.into_iter().collect()
+        results.into_iter().collect()
     }
 
     async fn measure(&self, task: &GalleryTask, prepared: &PreparedApplication, trial: Trial) -> Result<(), String> {
@@ -187,7 +188,7 @@ impl GalleryTest {
         let measured = prepared.measure(trial, &self.cancel).await;
         let is_inconclusive = measured.verdict.has(FindingKind::Inconclusive);
         if is_inconclusive && self.cancel.is_cancelled() {
-            return Err(STOPPED.to_owned());
+            return Err(STOPPED_MESSAGE.to_owned());
         }
         test::save(&measured, &default_folder(&self.lab), &run_name(&task.application, trial))?;
         if let Some(flaw) = measured.flaw {
@@ -223,7 +224,7 @@ impl GalleryTest {
         let max_bytes = self.set.max_run_bytes(trial).filter(|_| !measured.events.is_empty());
         let change = move |results: &mut GalleryResults| {
             results.keep_only(digest);
-            add(results, trial, &profile, &measured, &run, max_bytes, &folders)
+            record_result(results, trial, &profile, &measured, &run, max_bytes, &folders)
         };
         let written = tokio::task::spawn_blocking(move || results_file::update(&file, &name, change));
         written.await.map_err(|error| error.to_string())?
@@ -232,7 +233,7 @@ impl GalleryTest {
 
 /// Records a result, and writes its run to the file `run` if `max_bytes` is set. Neither names the `folders` of this
 /// machine.
-fn add(
+fn record_result(
     results: &mut GalleryResults,
     trial: Trial,
     profile: &Profile,

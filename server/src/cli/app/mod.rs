@@ -88,13 +88,13 @@ fn write_example(name: Option<&str>, folder: &Path) -> Result<String, String> {
         example.name
     );
     if name.is_none()
-        && let Ok(meant) = examples::find(&all, &folder.file_name().unwrap_or_default().to_string_lossy())
-        && meant.name != example.name
+        && let Ok(example_like_folder) = examples::find(&all, &folder.file_name().unwrap_or_default().to_string_lossy())
+        && example_like_folder.name != example.name
     {
         text += &format!(
             "\n\nA single argument names the folder. To get the {0} example, name both it and a new folder:\n    \
              aegis app example {0} my-{0}",
-            meant.name
+            example_like_folder.name
         );
     }
     Ok(text)
@@ -110,12 +110,12 @@ async fn prepare(
     lab: &Arc<Lab>,
     cancel: &CancellationToken,
 ) -> Option<Result<PreparedApplication, PrepareError>> {
-    let what = if application.setup.is_some() {
+    let awaited = if application.setup.is_some() {
         "the stores to start and `setup` to end"
     } else {
         scheduler_rules::waiting::STORES
     };
-    cancel.run_until_cancelled(waiting::with_status(|| what.to_owned(), application.prepare(lab.clone()))).await
+    cancel.run_until_cancelled(waiting::with_status(|| awaited.to_owned(), application.prepare(lab.clone()))).await
 }
 
 async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &CancellationToken) -> u8 {
@@ -148,22 +148,22 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
         output::line(format_args!("WRONG  {flaw}"));
         return EXIT_MISMATCH;
     }
-    let happened = verdict.sentences.join(" ");
+    let explanation = verdict.sentences.join(" ");
     if verdict.has(FindingKind::Inconclusive) {
-        output::line(format_args!("INCONCLUSIVE  {happened}"));
+        output::line(format_args!("INCONCLUSIVE  {explanation}"));
         return EXIT_INCONCLUSIVE;
     }
     if verdict.causes.contains(&FailureCause::NeverGranted) {
-        output::line(format_args!("WRONG  {happened}\n{}", remedy.unwrap_or_default()));
+        output::line(format_args!("WRONG  {explanation}\n{}", remedy.unwrap_or_default()));
         return EXIT_MISMATCH;
     }
     let file = quoted(file);
-    output::line(format_args!("\nWithout a fault: {}. {happened}", verdict.summary()));
-    let next = match remedy {
+    output::line(format_args!("\nWithout a fault: {}. {explanation}", verdict.summary()));
+    let next_step = match remedy {
         Some(remedy) => format!("{remedy}\nThe faults can be tried, but will show the same"),
         None if warnings.is_empty() => "The set-up works. Now try the faults".to_owned(),
         None => "The faults can be tried, but the results may be wrong while a warning stands".to_owned(),
     };
-    output::line(format_args!("{next}:\n    aegis app test {file}"));
+    output::line(format_args!("{next_step}:\n    aegis app test {file}"));
     EXIT_OK
 }

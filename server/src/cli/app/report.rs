@@ -23,7 +23,7 @@ pub(super) struct AppReport<'a> {
     /// What makes the results doubtful, such as a store that gets no faults.
     pub warnings: Vec<String>,
     /// The faults that had no result yet when the user stopped the test.
-    pub broken_off: BTreeSet<Trial>,
+    pub interrupted_trials: BTreeSet<Trial>,
     pub has_unsaved_run: bool,
     pub required: &'a [Trial],
     /// A link to each run, or its file.
@@ -39,7 +39,7 @@ impl<'a> AppReport<'a> {
             verdicts: BTreeMap::new(),
             flaw: None,
             warnings: Vec::new(),
-            broken_off: BTreeSet::new(),
+            interrupted_trials: BTreeSet::new(),
             has_unsaved_run: false,
             required: &[],
             runs: BTreeMap::new(),
@@ -52,15 +52,15 @@ impl<'a> AppReport<'a> {
         AppAdvice::of(&self.verdicts, &self.application.profile, self.application.replicas, &self.lab_url)
     }
 
-    fn finished(&self, section: ReportSection) -> impl Iterator<Item = (&Trial, &AppVerdict)> {
-        self.verdicts
-            .iter()
-            .filter(move |(trial, verdict)| !self.broken_off.contains(trial) && verdict.section(**trial) == section)
+    fn finished_verdicts(&self, section: ReportSection) -> impl Iterator<Item = (&Trial, &AppVerdict)> {
+        self.verdicts.iter().filter(move |(trial, verdict)| {
+            !self.interrupted_trials.contains(trial) && verdict.section(**trial) == section
+        })
     }
 
     fn table(&self, section: ReportSection) -> Option<String> {
         let mut rows = vec![["fault", "result", "title"].map(str::to_owned).to_vec()];
-        for (trial, verdict) in self.finished(section) {
+        for (trial, verdict) in self.finished_verdicts(section) {
             let required = if self.misses_requirement(*trial) { " (REQUIRED)" } else { "" };
             rows.push(vec![trial.name().to_owned(), verdict.label() + required, trial.title().to_owned()]);
         }
@@ -103,15 +103,15 @@ impl<'a> AppReport<'a> {
 
     /// Explains each result. A remark that several runs share is made once.
     fn details(&self) -> Vec<String> {
-        let mut said = BTreeSet::new();
+        let mut printed_remarks = BTreeSet::new();
         let mut lines = Vec::new();
-        for (trial, verdict) in ReportSection::ALL.into_iter().flat_map(|section| self.finished(section)) {
+        for (trial, verdict) in ReportSection::ALL.into_iter().flat_map(|section| self.finished_verdicts(section)) {
             lines.push(format!("{}: {}.", trial.name(), trial.detail()));
             lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
             if verdict.first_cause.is_none() {
                 lines.extend(advice::remedy(verdict, &self.lab_url).map(|link| format!("    {link}")));
             }
-            let remarks = verdict.remarks.iter().filter(|remark| said.insert(*remark)).cloned();
+            let remarks = verdict.remarks.iter().filter(|remark| printed_remarks.insert(*remark)).cloned();
             lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
         }
         lines.push(String::new());
@@ -134,8 +134,8 @@ impl tester::TestReport for AppReport<'_> {
         }
         let advice = self.advice();
         lines.extend(advice.opening.into_iter().chain(self.warning_lines()).map(|paragraph| paragraph + "\n"));
-        if !self.broken_off.is_empty() {
-            let names = Vec::from_iter(self.broken_off.iter().map(|trial| trial.name())).join(",");
+        if !self.interrupted_trials.is_empty() {
+            let names = Vec::from_iter(self.interrupted_trials.iter().map(|trial| trial.name())).join(",");
             lines.push(format!("The test was broken off. To run the rest: --faults {names}\n"));
         }
         lines.extend(self.missed_requirements());
@@ -194,7 +194,7 @@ impl tester::TestReport for AppReport<'_> {
             return vec![JunitCase { class, name: "set-up".to_owned(), verdict: junit::JunitStatus::Error, lines }];
         }
         let case = |(trial, verdict): (&Trial, &AppVerdict)| {
-            let first = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
+            let headline = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
             let remarks = verdict
                 .remarks
                 .iter()
@@ -210,7 +210,7 @@ impl tester::TestReport for AppReport<'_> {
                     AppRunResult::Passed(_) => junit::JunitStatus::Passed,
                     AppRunResult::Failed(_) | AppRunResult::NotApplicable => junit::JunitStatus::Skipped,
                 },
-                lines: [first]
+                lines: [headline]
                     .into_iter()
                     .chain(remarks)
                     .chain(advice::remedy(verdict, &self.lab_url))

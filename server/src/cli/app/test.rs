@@ -33,7 +33,7 @@ pub struct Args {
     #[arg(default_value = scheduler_rules::manifest::FILE)]
     file: PathBuf,
     /// Faults, separated by commas (default: all but those of --thorough).
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = trial)]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_trial)]
     faults: Vec<Trial>,
     /// Also fail and stall single store requests, one after the other. This takes much longer.
     #[arg(long)]
@@ -44,7 +44,7 @@ pub struct Args {
     replicas: u8,
     /// Exit with 1 unless each tick runs once, on time or late, under these faults. Faults that are not listed here run
     /// only if --faults names them.
-    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = trial)]
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = parse_trial)]
     require: Vec<Trial>,
     #[command(flatten)]
     tester: TesterOptions,
@@ -65,7 +65,7 @@ impl Args {
     }
 }
 
-fn trial(name: &str) -> Result<Trial, String> {
+fn parse_trial(name: &str) -> Result<Trial, String> {
     let found = Trial::every().find(|trial| trial.name().eq_ignore_ascii_case(name.trim()));
     found.ok_or_else(|| format!("choose from {}", Vec::from_iter(Trial::every().map(Trial::name)).join(", ")))
 }
@@ -133,51 +133,51 @@ async fn measure<'a>(
     }
     if recordings.are_served() {
         // A folder that cannot be written is reported when the first run is saved.
-        _ = mark_start(&recordings.folder, application);
+        _ = write_start_marker(&recordings.folder, application);
     }
     output::error(format_args!("starting {}, and measuring how long that takes ...", application.name));
     let bar = tester::progress(applicable.len(), "faults");
-    let say = |text: String| bar.suspend(|| output::error(text));
+    let print_status = |text: String| bar.suspend(|| output::error(text));
     let forecast = async {
         if let Some(forecast) = prepared.forecast(&applicable, cancel).await {
-            say(forecast.to_string());
+            print_status(forecast.to_string());
         }
     };
     let results = async {
         // The run without a fault always takes place, because it checks the set-up.
-        let all: BTreeSet<Trial> = applicable.iter().copied().chain([Trial::Healthy]).collect();
-        let one = |trial| async move { (trial, prepared.measure(trial, cancel).await) };
-        let mut running: FuturesUnordered<_> = all.into_iter().map(one).collect();
+        let trials_to_run: BTreeSet<Trial> = applicable.iter().copied().chain([Trial::Healthy]).collect();
+        let measure_trial = |trial| async move { (trial, prepared.measure(trial, cancel).await) };
+        let mut running: FuturesUnordered<_> = trials_to_run.into_iter().map(measure_trial).collect();
         let mut flaws = Vec::new();
         while let Some((trial, measured)) = running.next().await {
             if trial == Trial::Healthy {
                 report.warnings = measured.history().iter().flat_map(check::warnings).collect();
             }
-            let is_asked = applicable.contains(&trial);
+            let is_requested = applicable.contains(&trial);
             let stem = crate::application::run_name(application, trial);
-            if !is_asked && measured.verdict.is_good() {
+            if !is_requested && measured.verdict.is_good() {
                 // The report leaves this run out, but `/app` must not go on showing an earlier one that failed.
                 if recordings.are_served()
                     && let Err(error) = save(&measured, &recordings.folder, &stem)
                 {
-                    say(error);
+                    print_status(error);
                 }
                 continue;
             }
-            bar.inc(u64::from(is_asked));
+            bar.inc(u64::from(is_requested));
             if cancel.is_cancelled() && !measured.verdict.is_measured() {
                 // Its run would replace that of an earlier test.
-                report.broken_off.insert(trial);
+                report.interrupted_trials.insert(trial);
             } else {
                 match save(&measured, &recordings.folder, &stem) {
                     Ok(file) => report.runs.extend(file.map(|_| (trial, recordings.locate(&stem)))),
                     Err(error) => {
-                        say(error);
+                        print_status(error);
                         report.has_unsaved_run = true;
                     }
                 }
                 if measured.flaw.is_none() {
-                    say(format!(
+                    print_status(format!(
                         "[{}/{}] {}: {}",
                         bar.position(),
                         applicable.len(),
@@ -199,7 +199,7 @@ async fn measure<'a>(
     report
 }
 
-fn mark_start(folder: &Path, application: &Application) -> std::io::Result<()> {
+fn write_start_marker(folder: &Path, application: &Application) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let text = "The latest test of this application began when this file was written.\n";
     std::fs::write(crate::application::start_marker_file(folder, application), text)

@@ -7,6 +7,10 @@
 //! | `progress` | what the user sees meanwhile |
 //! | `report` | the result as text, JSON, JUnit and exit code |
 //! | `scope` | what was tried, and what was not |
+//!
+//! A promise is a property that a lock must keep, such as mutual exclusion. A strike is a scripted run with a fault at
+//! one store request, and a history is a generated sequence of calls and faults. A finding is a run that breaks a
+//! promise.
 
 mod progress;
 mod report;
@@ -36,7 +40,7 @@ use super::{gallery, lock_options};
 use crate::matrix::address::lab_url;
 
 /// The name of a lock that is given by its command.
-const NAME: &str = "mine";
+const DEFAULT_LOCK_NAME: &str = "mine";
 const MAX_BUDGET_S: u64 = 86_400;
 const EXIT_CODES: &str = "Exit codes:
   0  no finding, or only allowed ones
@@ -56,10 +60,11 @@ pub struct Args {
     #[arg(long, value_name = "NAME")]
     lock: Option<String>,
     /// Another seed generates other histories.
-    #[arg(long, value_name = "NUMBER", default_value_t = DEFAULT_SEED, value_parser = seed, allow_negative_numbers = true)]
+    #[arg(long, value_name = "NUMBER", default_value_t = DEFAULT_SEED, value_parser = parse_seed,
+          allow_negative_numbers = true)]
     seed: u64,
     /// How long to play generated histories. The scripted runs, and shrinking a finding, take time of their own.
-    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_BUDGET_S, value_parser = budget,
+    #[arg(long, value_name = "SECONDS", default_value_t = DEFAULT_BUDGET_S, value_parser = parse_budget,
           allow_negative_numbers = true)]
     budget: u64,
     /// Play only the scripted strikes, or only the generated histories.
@@ -67,7 +72,7 @@ pub struct Args {
     only: Option<TestPart>,
     /// Report the findings of this promise, such as wakes-up, but do not fail for them. Can be repeated, or list several
     /// with commas.
-    #[arg(long, value_name = "PROMISE", value_delimiter = ',', value_parser = promise)]
+    #[arg(long, value_name = "PROMISE", value_delimiter = ',', value_parser = parse_promise)]
     allow: Vec<Promise>,
     #[command(flatten)]
     tester: TesterOptions,
@@ -81,16 +86,16 @@ enum TestPart {
     Histories,
 }
 
-fn promise(text: &str) -> Result<Promise, String> {
+fn parse_promise(text: &str) -> Result<Promise, String> {
     let found = Promise::ALL.into_iter().find(|promise| promise.name().eq_ignore_ascii_case(text.trim()));
     found.ok_or_else(|| format!("no promise has this name; choose from {}", Promise::ALL.map(Promise::name).join(", ")))
 }
 
-fn seed(text: &str) -> Result<u64, String> {
+fn parse_seed(text: &str) -> Result<u64, String> {
     text.parse().map_err(|_| format!("write a whole number from 0 to {}", u64::MAX))
 }
 
-fn budget(text: &str) -> Result<u64, String> {
+fn parse_budget(text: &str) -> Result<u64, String> {
     let seconds = text.parse().ok().filter(|seconds| *seconds <= MAX_BUDGET_S);
     seconds.ok_or_else(|| format!("write whole seconds from 0 to {MAX_BUDGET_S}, without a unit, such as 300"))
 }
@@ -112,7 +117,7 @@ impl Args {
     /// The first word that is no option begins the adapter's command, even without two dashes before it.
     fn check_dashes(&self) -> Result<(), String> {
         let [program, arguments @ ..] = &self.command[..] else { return Ok(()) };
-        if !self.allow.is_empty() && promise(program).is_ok() && arguments.iter().any(|word| word == "--") {
+        if !self.allow.is_empty() && parse_promise(program).is_ok() && arguments.iter().any(|word| word == "--") {
             return Err(
                 "separate the promises of --allow with commas and no spaces, as in --allow quiet,freed".to_owned()
             );
@@ -148,14 +153,16 @@ impl Args {
 
     /// The value of `--lock` with which other commands get this lock.
     fn lock_option(&self) -> String {
-        self.lock.clone().unwrap_or_else(|| super::lock::as_option(self.command.iter().map(String::as_str)))
+        self.lock.clone().unwrap_or_else(|| super::lock::lock_option_for(self.command.iter().map(String::as_str)))
     }
 }
 
 async fn test(args: Args, program: AdapterProgram, options: Options, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
-    let name = args.lock.as_deref().unwrap_or(NAME);
+    let name = args.lock.as_deref().unwrap_or(DEFAULT_LOCK_NAME);
     output::error("checking the protocol ...");
-    let lock = match cancel.run_until_cancelled(super::lock::await_check(own::load_to_test(&lab, name, &program))).await
+    let lock = match cancel
+        .run_until_cancelled(super::lock::with_check_status(own::load_to_test(&lab, name, &program)))
+        .await
     {
         Some(Ok(lock)) => lock,
         failed => {
@@ -168,7 +175,7 @@ async fn test(args: Args, program: AdapterProgram, options: Options, lab: Arc<La
     let recordings = args.tester.recordings(&lab);
     // A finding whose files cannot be written is still reported.
     let saved = results.findings.iter().chain(&results.unconfirmed).filter_map(|finding| {
-        let saved = save(finding, name, &recordings).map_err(output::error).ok()?;
+        let saved = save_finding(finding, name, &recordings).map_err(output::error).ok()?;
         Some((finding.scenario.name.clone(), saved))
     });
     let warning_runs = (1..).zip(&results.warnings).map(|(number, warning_run)| {
@@ -214,7 +221,7 @@ async fn play(
 }
 
 /// Writes a finding's run and its scenario file, replacing those of an earlier test.
-fn save(finding: &LockFinding, lock: &str, recordings: &Recordings) -> Result<SavedFiles, String> {
+fn save_finding(finding: &LockFinding, lock: &str, recordings: &Recordings) -> Result<SavedFiles, String> {
     let stem = format!("{}--own.{lock}", finding.scenario.name);
     let run = Export::new(finding.scenario.clone(), finding.events.clone());
     let file = tester::save_run(&recordings.folder, &stem, &run)?.with_extension("toml");

@@ -11,30 +11,30 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 /// The longest silence without a terminal.
-const SILENCE: Duration = Duration::from_secs(15);
-const REDRAW: Duration = Duration::from_millis(250);
+const MAX_SILENCE: Duration = Duration::from_secs(15);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Ends when the sender is dropped.
 pub(super) async fn show(mut progress: watch::Receiver<LockTestProgress>) {
     let spinner = ProgressBar::new_spinner();
     let began = Instant::now();
     let mut printed_at = began;
-    let mut announced = Vec::new();
-    let mut named = 0;
-    while !matches!(timeout(REDRAW, progress.changed()).await, Ok(Err(_))) {
-        let now = progress.borrow_and_update().clone();
-        for sentence in &now.breaches[named..] {
+    let mut printed_states = Vec::new();
+    let mut printed_breaches = 0;
+    while !matches!(timeout(REDRAW_INTERVAL, progress.changed()).await, Ok(Err(_))) {
+        let current = progress.borrow_and_update().clone();
+        for sentence in &current.breaches[printed_breaches..] {
             spinner.suspend(|| output::error(format_args!("seen, and still to be replayed: {sentence}")));
         }
-        named = now.breaches.len();
-        let line = format!("[{} s] {}", began.elapsed().as_secs(), describe(now.phase, named));
-        let news = (discriminant(&now.phase), named);
+        printed_breaches = current.breaches.len();
+        let line = format!("[{} s] {}", began.elapsed().as_secs(), describe(current.phase, printed_breaches));
+        let state = (discriminant(&current.phase), printed_breaches);
         if !spinner.is_hidden() {
             spinner.set_message(line);
             spinner.tick();
-        } else if !announced.contains(&news) || printed_at.elapsed() >= SILENCE {
+        } else if !printed_states.contains(&state) || printed_at.elapsed() >= MAX_SILENCE {
             output::error(line);
-            announced.push(news);
+            printed_states.push(state);
             printed_at = Instant::now();
         }
     }
@@ -42,11 +42,11 @@ pub(super) async fn show(mut progress: watch::Receiver<LockTestProgress>) {
 }
 
 fn describe(phase: LockTestPhase, breaches: usize) -> String {
-    let doing = match phase {
+    let activity = match phase {
         LockTestPhase::Baseline => "watching the lock's requests to plan the scripted runs".to_owned(),
         LockTestPhase::Strikes { finished, known } => format!("scripted runs: {finished} of {known}"),
         LockTestPhase::Histories { played } => format!("generated histories: {played}"),
         LockTestPhase::Confirming => "shrinking and replaying".to_owned(),
     };
-    if breaches == 0 { doing } else { format!("{doing}; breaches seen: {breaches}") }
+    if breaches == 0 { activity } else { format!("{activity}; breaches seen: {breaches}") }
 }

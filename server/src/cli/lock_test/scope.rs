@@ -8,7 +8,7 @@ use lock_rules::transcript::FaultKind;
 use testers::lock_test::{LockTestResults, Options, RunSource};
 
 /// What the protocol has no words for, and the faults that the test never plays.
-const NEVER: [&str; 4] = [
+const NEVER_TESTED: [&str; 4] = [
     "threads that share a lock object, and acquiring a lock that the process holds already",
     "a wait without a time limit",
     "clocks that differ or jump",
@@ -49,16 +49,18 @@ pub(super) fn not_tried(profile: &AdapterProfile, options: &Options, results: &L
     if results.missed > 0 {
         lines.push(format!("{} whose request the library did not send", counted(results.missed, "strike", "strikes")));
     }
-    let is_left = |kind: &FaultKind| can_strike(*kind, profile) && !results.faults.contains_key(kind);
-    let left: Vec<_> = FaultKind::ALL.into_iter().filter(is_left).map(name_with_condition).collect();
-    if !left.is_empty() {
-        lines.push(format!("faults that never struck: {}", left.join(", ")));
+    let is_untried = |kind: &FaultKind| can_strike(*kind, profile) && !results.faults.contains_key(kind);
+    let untried_faults: Vec<_> = FaultKind::ALL.into_iter().filter(is_untried).map(name_with_condition).collect();
+    if !untried_faults.is_empty() {
+        lines.push(format!("faults that never struck: {}", untried_faults.join(", ")));
     }
-    let is_missing =
-        |one: &LastingCondition| one.is_possible_on(profile.info().uses) && !results.conditions.contains(one);
-    let missing: Vec<_> = LastingCondition::ALL.into_iter().filter(is_missing).map(LastingCondition::name).collect();
-    if !missing.is_empty() {
-        lines.push(format!("conditions of ten leases: {}", missing.join(", ")));
+    let is_missing = |condition: &LastingCondition| {
+        condition.is_possible_on(profile.info().uses) && !results.conditions.contains(condition)
+    };
+    let untried_conditions: Vec<_> =
+        LastingCondition::ALL.into_iter().filter(is_missing).map(LastingCondition::name).collect();
+    if !untried_conditions.is_empty() {
+        lines.push(format!("conditions of ten leases: {}", untried_conditions.join(", ")));
     }
     if !can_strike(FaultKind::ErrorReply, profile) {
         lines.push("error replies, which the test has only for Redis and Postgres".to_owned());
@@ -69,7 +71,7 @@ pub(super) fn not_tried(profile: &AdapterProfile, options: &Options, results: &L
     if !profile.several_locks {
         lines.push(r#"two locks in one process, because the answer to hello lacks "several_locks":true"#.to_owned());
     }
-    lines.extend(NEVER.map(str::to_owned));
+    lines.extend(NEVER_TESTED.map(str::to_owned));
     lines
 }
 
@@ -89,6 +91,6 @@ fn can_strike(kind: FaultKind, profile: &AdapterProfile) -> bool {
     }
 }
 
-pub(super) fn counted(count: usize, one: &str, many: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { many })
+pub(super) fn counted(count: usize, singular: &str, plural: &str) -> String {
+    format!("{count} {}", if count == 1 { singular } else { plural })
 }

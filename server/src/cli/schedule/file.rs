@@ -20,7 +20,7 @@ pub(crate) struct CatalogFile {
 impl CatalogFile {
     pub(crate) fn open(path: &Path) -> Result<CatalogFile, String> {
         let text = read_text(path, MAX_BYTES)?;
-        Ok(CatalogFile { path: path.to_owned(), schedules: parse(&text, path)?, hashes: hashes(&text), text })
+        Ok(CatalogFile { path: path.to_owned(), schedules: parse(&text, path)?, hashes: read_hashes(&text), text })
     }
 
     pub(super) fn open_or_empty(path: &Path) -> Result<CatalogFile, String> {
@@ -46,7 +46,7 @@ impl CatalogFile {
         }
         self.schedules = parse(&text, &self.path)
             .map_err(|error| format!("{name} was not changed, because it would become invalid:\n{error}"))?;
-        replace(&self.path, &text).map_err(|error| format!("cannot write {name}: {error}"))
+        write_atomically(&self.path, &text).map_err(|error| format!("cannot write {name}: {error}"))
     }
 }
 
@@ -63,10 +63,11 @@ fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
     })
 }
 
-/// Empty if the text is not strictly TOML. Such a file cannot be edited either.
-fn hashes(text: &str) -> Hashes {
+/// The value of `HASH_KEY` in each schedule's table, by the schedule's name. Empty if the text is not strictly TOML.
+/// Such a file cannot be edited either.
+fn read_hashes(text: &str) -> Hashes {
     let tables = text.parse::<DocumentMut>().ok().and_then(|mut document| take_schedules(&mut document).ok());
-    let hash = |table: Table| Some((text_in(&table, "name")?, text_in(&table, HASH_KEY)?));
+    let hash = |table: Table| Some((lowercase_value(&table, "name")?, lowercase_value(&table, HASH_KEY)?));
     tables.into_iter().flatten().filter_map(hash).collect()
 }
 
@@ -77,20 +78,21 @@ fn with_schedules(text: &str, schedules: &[Schedule], hashes: &Hashes) -> Result
         })
     };
     let mut document = parse(text)?;
-    let old = take_schedules(&mut document)?;
-    let name = |table: &Table| text_in(table, "name");
+    let old_tables = take_schedules(&mut document)?;
+    let name = |table: &Table| lowercase_value(table, "name");
     let mut tables = ArrayOfTables::new();
-    for mut new in take_schedules(&mut parse(&cron::to_toml(schedules))?)? {
-        if let Some(hash) = name(&new).and_then(|name| hashes.get(&name)) {
-            new[HASH_KEY] = toml_edit::value(hash.as_str());
+    for mut new_table in take_schedules(&mut parse(&cron::to_toml(schedules))?)? {
+        if let Some(hash) = name(&new_table).and_then(|name| hashes.get(&name)) {
+            new_table[HASH_KEY] = toml_edit::value(hash.as_str());
         }
-        let table = old.iter().find(|old| name(old) == name(&new)).cloned().unwrap_or_default();
-        tables.push(with_values(table, new));
+        let table =
+            old_tables.iter().find(|old_table| name(old_table) == name(&new_table)).cloned().unwrap_or_default();
+        tables.push(with_values(table, new_table));
     }
     // Keep a comment at the top of the file, even if the schedule below it is deleted.
-    let deleted = old.get(0).filter(|first| tables.iter().all(|table| name(table) != name(first)));
-    let above_deleted = deleted.and_then(|table| table.decor().prefix()?.as_str());
-    let header = above_deleted.filter(|comment| text.trim_start_matches('\u{feff}').starts_with(comment));
+    let deleted_first_table = old_tables.get(0).filter(|first| tables.iter().all(|table| name(table) != name(first)));
+    let comment_above_deleted = deleted_first_table.and_then(|table| table.decor().prefix()?.as_str());
+    let header = comment_above_deleted.filter(|comment| text.trim_start_matches('\u{feff}').starts_with(comment));
     document.insert("schedule", Item::ArrayOfTables(tables));
     Ok(format!("{}{document}", header.unwrap_or_default()))
 }
@@ -98,9 +100,9 @@ fn with_schedules(text: &str, schedules: &[Schedule], hashes: &Hashes) -> Result
 /// Replaces the entries of `table` with those of `new`. Keys that are in both keep their original capitalization and
 /// comments.
 fn with_values(mut table: Table, new: Table) -> Table {
-    table.retain(|key, _| key_in(&new, key).is_some());
+    table.retain(|key, _| find_key(&new, key).is_some());
     for (key, mut item) in new {
-        let key = key_in(&table, &key).unwrap_or_else(|| key.to_string());
+        let key = find_key(&table, &key).unwrap_or_else(|| key.to_string());
         if let (Some(value), Some(old)) = (item.as_value_mut(), table.get(&key).and_then(Item::as_value)) {
             value.decor_mut().clone_from(old.decor());
         }
@@ -110,18 +112,18 @@ fn with_values(mut table: Table, new: Table) -> Table {
 }
 
 /// Looks up `key` in `table`, ignoring case, and returns the table's spelling of it.
-fn key_in(table: &Table, key: &str) -> Option<String> {
+fn find_key(table: &Table, key: &str) -> Option<String> {
     table.iter().map(|(other, _)| other).find(|other| other.eq_ignore_ascii_case(key)).map(str::to_owned)
 }
 
 /// The text that `key` has in `table`, in lower case.
-fn text_in(table: &Table, key: &str) -> Option<String> {
-    Some(table.get(&key_in(table, key)?)?.as_str()?.to_ascii_lowercase())
+fn lowercase_value(table: &Table, key: &str) -> Option<String> {
+    Some(table.get(&find_key(table, key)?)?.as_str()?.to_ascii_lowercase())
 }
 
 fn take_schedules(document: &mut DocumentMut) -> Result<ArrayOfTables, String> {
     let has_comments = document.to_string().contains('#');
-    match key_in(document, "schedule").and_then(|key| document.remove(&key)) {
+    match find_key(document, "schedule").and_then(|key| document.remove(&key)) {
         Some(Item::Value(_)) if has_comments => {
             Err("its comments would be lost. Write each schedule as a `[[schedule]]` table".to_owned())
         }
@@ -131,7 +133,7 @@ fn take_schedules(document: &mut DocumentMut) -> Result<ArrayOfTables, String> {
 }
 
 /// Writes a temporary file and renames it, so that a failed write leaves the old file whole.
-fn replace(path: &Path, text: &str) -> std::io::Result<()> {
+fn write_atomically(path: &Path, text: &str) -> std::io::Result<()> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
     fs::write(&temporary, text)?;

@@ -25,7 +25,7 @@ pub enum Command {
         /// The cron expression, in quotes: '30 2 * * mon-fri'.
         cron: String,
         /// The scheduler that the expression is written for. `default` is `cron`, with warnings where the others differ.
-        #[arg(long, value_parser = dialect(), ignore_case = true, default_value = "default")]
+        #[arg(long, value_parser = dialect_parser(), ignore_case = true, default_value = "default")]
         dialect: Dialect,
         /// The time zone's IANA name, such as Europe/Berlin, or an offset, such as UTC+8.
         #[arg(long, value_name = "ZONE", allow_hyphen_values = true, default_value = "UTC")]
@@ -80,7 +80,7 @@ pub struct ScheduleSettings {
     #[arg(long, value_name = "EXPRESSION")]
     cron: Option<String>,
     /// The scheduler that the expression is written for. `default` is `cron`, with warnings where the others differ.
-    #[arg(long, value_parser = dialect(), ignore_case = true)]
+    #[arg(long, value_parser = dialect_parser(), ignore_case = true)]
     dialect: Option<Dialect>,
     /// The time zone's IANA name, such as Europe/Berlin, or an offset, such as UTC+8.
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
@@ -96,7 +96,7 @@ pub struct ScheduleSettings {
     misfire_grace_ms: Option<String>,
 }
 
-fn dialect() -> impl TypedValueParser<Value = Dialect> {
+fn dialect_parser() -> impl TypedValueParser<Value = Dialect> {
     let named = |name: String| Dialect::ALL.into_iter().find(|dialect| dialect.name().eq_ignore_ascii_case(&name));
     PossibleValuesParser::new(Dialect::ALL.map(Dialect::name)).map(move |name| named(name).unwrap_or_default())
 }
@@ -104,14 +104,14 @@ fn dialect() -> impl TypedValueParser<Value = Dialect> {
 pub fn main(command: Command) -> ExitCode {
     let status = match command {
         Command::Next { cron, dialect, time_zone, from, count } => {
-            next(&Schedule { dialect, time_zone, ..Schedule::new("", &cron) }, from, count)
+            print_fire_times(&Schedule { dialect, time_zone, ..Schedule::new("", &cron) }, from, count)
         }
-        Command::List { file } => CatalogFile::open(&file).map(|file| list(&file)),
-        Command::Add(settings) => change("add", &settings.target, settings.json()),
-        Command::Edit(settings) => change("edit", &settings.target, settings.json()),
-        Command::Pause(target) => change("pause", &target, json!({})),
-        Command::Resume(target) => change("resume", &target, json!({})),
-        Command::Delete(target) => change("delete", &target, json!({})),
+        Command::List { file } => CatalogFile::open(&file).map(|file| print_schedules(&file)),
+        Command::Add(settings) => apply_change("add", &settings.target, settings.json()),
+        Command::Edit(settings) => apply_change("edit", &settings.target, settings.json()),
+        Command::Pause(target) => apply_change("pause", &target, json!({})),
+        Command::Resume(target) => apply_change("resume", &target, json!({})),
+        Command::Delete(target) => apply_change("delete", &target, json!({})),
         Command::Import { file, crontab, time_zone } => import(&file, &crontab, &time_zone),
     };
     ExitCode::from(status.inspect_err(|error| output::error(error)).unwrap_or(EXIT_USAGE))
@@ -133,7 +133,7 @@ impl ScheduleSettings {
     }
 }
 
-fn next(schedule: &Schedule, from_ms: Option<i64>, count: u16) -> Result<u8, String> {
+fn print_fire_times(schedule: &Schedule, from_ms: Option<i64>, count: u16) -> Result<u8, String> {
     let timetable = Timetable::of(schedule).map_err(|error| error.to_string())?;
     let from_ms = from_ms.unwrap_or_else(|| chrono::Utc::now().timestamp_millis());
     timetable.preview(from_ms, count.into()).iter().for_each(output::line);
@@ -143,7 +143,7 @@ fn next(schedule: &Schedule, from_ms: Option<i64>, count: u16) -> Result<u8, Str
     Ok(EXIT_OK)
 }
 
-fn list(file: &CatalogFile) -> u8 {
+fn print_schedules(file: &CatalogFile) -> u8 {
     let now_ms = chrono::Utc::now().timestamp_millis();
     let mut rows = vec![["name", "cron", "time zone", "work", "missed ticks", "next"].map(str::to_owned).to_vec()];
     for schedule in &file.schedules {
@@ -180,7 +180,7 @@ pub(crate) fn warn(schedules: &[Schedule], start_time: Option<&str>) {
 }
 
 /// Parses the change as a `schedule` action, so that the command line accepts the same values as files and pages.
-fn change(verb: &str, target: &ScheduleInFile, mut settings: Value) -> Result<u8, String> {
+fn apply_change(verb: &str, target: &ScheduleInFile, mut settings: Value) -> Result<u8, String> {
     settings[verb] = json!(target.name);
     let action =
         scenario::action::read_json(&json!({ "schedule": settings })).map_err(|problem| problem.to_string())?;
@@ -189,7 +189,7 @@ fn change(verb: &str, target: &ScheduleInFile, mut settings: Value) -> Result<u8
     if let Action::Schedule(update) = action {
         file.save(&update.changes)?;
     }
-    Ok(list(&file))
+    Ok(print_schedules(&file))
 }
 
 fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
@@ -211,6 +211,6 @@ fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
         return Err(format!("{} has no new job to import; a job looks like `0 6 * * * backup.sh`", source.display()));
     }
     file.save(&imported.schedules.iter().map(Change::adding).collect::<Vec<_>>())?;
-    list(&file);
+    print_schedules(&file);
     Ok(if imported.skipped.is_empty() { EXIT_OK } else { EXIT_MISMATCH })
 }

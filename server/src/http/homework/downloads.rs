@@ -15,7 +15,7 @@ use zip::write::SimpleFileOptions;
 use super::{ApiError, App, Learner, find_exercise};
 use crate::control::homework::FinalAnswer;
 
-pub(super) async fn one(
+pub(super) async fn download_attempt(
     State(app): State<App>,
     Path((name, number)): Path<(String, u32)>,
     learner: Learner,
@@ -23,11 +23,11 @@ pub(super) async fn one(
     let exercise = find_exercise(&name)?;
     let control = app.homework.control().await.map_err(ApiError::lab)?;
     let text = control.submitted_text(&learner.0, exercise.slug, number).await.map_err(ApiError::lab)?;
-    let (name, content) = file(exercise, text.ok_or(ApiError::NotFound("attempt"))?);
+    let (name, content) = answer_file(exercise, text.ok_or(ApiError::NotFound("attempt"))?);
     Ok(([(header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""))], content))
 }
 
-pub(super) async fn all(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {
+pub(super) async fn download_all(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {
     let control = app.homework.control().await.map_err(ApiError::lab)?;
     let answers = control.final_answers(&learner.0).await.map_err(ApiError::lab)?;
     if answers.is_empty() {
@@ -44,7 +44,8 @@ fn zip(answers: Vec<FinalAnswer>) -> ZipResult<Vec<u8>> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
     for answer in answers {
         // The answer to `own-lock` only names a program.
-        let Some(exercise) = exercise(&answer.exercise).filter(|one| one.language != Language::Program) else {
+        let Some(exercise) = exercise(&answer.exercise).filter(|exercise| exercise.language != Language::Program)
+        else {
             continue;
         };
         let folder = if answer.is_passed { "" } else { "not-passed/" };
@@ -53,22 +54,22 @@ fn zip(answers: Vec<FinalAnswer>) -> ZipResult<Vec<u8>> {
             && let Ok(lock) = LockAnswer::read(&answer.text)
         {
             for (name, content) in program::files(&lock) {
-                add(&mut zip, &format!("{}/{name}", exercise.slug), &content)?;
+                add_to_zip(&mut zip, &format!("{}/{name}", exercise.slug), &content)?;
             }
         }
-        let (name, content) = file(exercise, answer.text);
-        add(&mut zip, &format!("{folder}{name}"), &content)?;
+        let (name, content) = answer_file(exercise, answer.text);
+        add_to_zip(&mut zip, &format!("{folder}{name}"), &content)?;
     }
     Ok(zip.finish()?.into_inner())
 }
 
-fn add(zip: &mut ZipWriter<Cursor<Vec<u8>>>, path: &str, content: &str) -> ZipResult<()> {
+fn add_to_zip(zip: &mut ZipWriter<Cursor<Vec<u8>>>, path: &str, content: &str) -> ZipResult<()> {
     zip.start_file(format!("aegis-homework/{path}"), SimpleFileOptions::default())?;
     Ok(zip.write_all(content.as_bytes())?)
 }
 
-/// The file's name and content.
-fn file(exercise: &Exercise, answer: String) -> (String, String) {
+/// The name and the content of the file for an answer.
+fn answer_file(exercise: &Exercise, answer: String) -> (String, String) {
     let content = if exercise.language == Language::Lock { take_home::file(&answer) } else { answer };
     (format!("{}.{}", exercise.slug, exercise.language.extension()), content)
 }

@@ -18,7 +18,8 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     let mut choices = Vec::new();
     for pair in body.split(|byte| *byte == b'&') {
         let equals = pair.iter().position(|byte| *byte == b'=').unwrap_or(pair.len());
-        let (name, value) = (decode(&pair[..equals])?, decode(pair.get(equals + 1..).unwrap_or_default())?);
+        let (name, value) =
+            (percent_decode(&pair[..equals])?, percent_decode(pair.get(equals + 1..).unwrap_or_default())?);
         match name.as_slice() {
             b"text" => text = Some(value),
             b"do" => button = Some(value),
@@ -28,7 +29,7 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     }
     if !choices.is_empty()
         && let Some(mut form_answer) =
-            forms::parse_answer(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
+            forms::parse_answer(exercise, validate_text(text.as_deref().unwrap_or_default(), exercise)?)
     {
         for (name, value) in choices {
             form_answer.set(name, value);
@@ -53,10 +54,10 @@ pub fn submission(body: &[u8], exercise: &Exercise) -> Result<String, String> {
 
 /// Checks a draft, and replaces the CRLF line ends that browsers send in forms.
 pub fn draft(body: &[u8], exercise: &Exercise) -> Result<String, String> {
-    check(body, exercise).map(|text| text.replace("\r\n", "\n"))
+    validate_text(body, exercise).map(|text| text.replace("\r\n", "\n"))
 }
 
-fn check<'a>(bytes: &'a [u8], exercise: &Exercise) -> Result<&'a str, String> {
+fn validate_text<'a>(bytes: &'a [u8], exercise: &Exercise) -> Result<&'a str, String> {
     let text = std::str::from_utf8(bytes)
         .map_err(|error| format!("The text is invalid: byte {} is not UTF-8.", error.valid_up_to() + 1))?;
     if let Some(at) = text.find('\0') {
@@ -71,7 +72,7 @@ fn check<'a>(bytes: &'a [u8], exercise: &Exercise) -> Result<&'a str, String> {
 }
 
 /// Decode `+` and sequences such as `%41`.
-fn decode(bytes: &[u8]) -> Result<Vec<u8>, String> {
+fn percent_decode(bytes: &[u8]) -> Result<Vec<u8>, String> {
     let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
     let mut out = Vec::with_capacity(bytes.len());
     let mut rest = bytes;

@@ -52,38 +52,38 @@ use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::control::homework::{ExerciseSummary as Row, Submission};
 
-/// How many submissions one learner may send in a burst. After that, it may send one every `SUBMISSION_MS`.
-const SUBMISSIONS: u32 = 12;
-const SUBMISSION_MS: u64 = 1500;
+/// How many submissions one learner may send in a burst. After that, it may send one every `SUBMISSION_INTERVAL_MS`.
+const SUBMISSION_BURST: u32 = 12;
+const SUBMISSION_INTERVAL_MS: u64 = 1500;
 /// The rate limit for drafts from one learner.
 const DRAFTS_PER_SECOND: u64 = 10;
-const DRAFTS: u32 = 40;
+const DRAFT_BURST: u32 = 40;
 
 /// The maximum number of past submissions that an exercise page lists.
 const MAX_ATTEMPTS: u32 = 50;
 
 /// A request with this header gets only the changed HTML fragments, instead of a redirect to the whole page.
-const PARTS: &str = "x-parts";
+const FRAGMENTS_HEADER: &str = "x-parts";
 
 pub fn router() -> Router<App> {
     let submissions = Router::new()
         .route("/homework/{exercise}", post(submit_form))
         .route("/api/homework/{exercise}/grading", post(start_grading))
         .route("/api/homework/{exercise}/cases/{case}", post(play_case));
-    let submissions = rate_limited(submissions, SUBMISSIONS, SUBMISSION_MS);
+    let submissions = rate_limited(submissions, SUBMISSION_BURST, SUBMISSION_INTERVAL_MS);
     let drafts = Router::new()
         .route("/api/homework/{exercise}/draft", put(save_draft))
         .route("/api/homework/{exercise}/sheet", post(form_answers::of_text))
         .route("/api/homework/{exercise}/played/{part}/{run}", get(form_answers::of_run));
-    let drafts = rate_limited(drafts, DRAFTS, 1000 / DRAFTS_PER_SECOND);
+    let drafts = rate_limited(drafts, DRAFT_BURST, 1000 / DRAFTS_PER_SECOND);
     Router::new()
         .route("/homework", get(list))
         .route(summary::PATH, get(summary_page))
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
         .route("/api/homework/{exercise}/results", get(results))
-        .route("/api/homework/{exercise}/attempts/{number}", get(downloads::one))
-        .route("/api/homework/answers.zip", get(downloads::all))
+        .route("/api/homework/{exercise}/attempts/{number}", get(downloads::download_attempt))
+        .route("/api/homework/answers.zip", get(downloads::download_all))
         .route("/homework/your-lock/after/{run}", get(nights::next))
         .merge(submissions)
         .merge(drafts)
@@ -92,7 +92,7 @@ pub fn router() -> Router<App> {
 impl From<SubmitError> for ApiError {
     fn from(error: SubmitError) -> Self {
         match error {
-            SubmitError::UnderWay(_) => ApiError::Conflict(error.to_string()),
+            SubmitError::AlreadyGrading(_) => ApiError::Conflict(error.to_string()),
             SubmitError::Lab(error) => ApiError::lab(error),
         }
     }
@@ -167,8 +167,8 @@ async fn submit_form(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let parts_only = headers.contains_key(PARTS);
-    let done = async {
+    let wants_fragments = headers.contains_key(FRAGMENTS_HEADER);
+    let result = async {
         let exercise = find_exercise(&name)?;
         let form = form::read(&body, exercise).map_err(ApiError::Bad)?;
         if !form.grade {
@@ -177,14 +177,14 @@ async fn submit_form(
         }
         let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text).await?;
         grading.await.map_err(ApiError::lab)??;
-        match parts_only {
+        match wants_fragments {
             true => Ok(Html(load(&app, &learner, exercise).await.map_err(ApiError::lab)?.parts()).into_response()),
             false => Ok::<_, ApiError>(Redirect::to(&format!("/homework/{name}#h-result")).into_response()),
         }
     };
-    match done.await {
+    match result.await {
         Ok(answer) => answer,
-        Err(error) if parts_only => error.into_response(),
+        Err(error) if wants_fragments => error.into_response(),
         Err(error) => problem(error),
     }
 }
@@ -275,16 +275,16 @@ async fn passed_answers(app: &App, learner: &Learner) -> Result<PassedAnswers, L
 }
 
 fn to_progress(rows: Vec<Row>) -> HomeworkProgress {
-    let number = |of: i64| u32::try_from(of).unwrap_or_default();
+    let to_u32 = |count: i64| u32::try_from(count).unwrap_or_default();
     let exercise_progress = |row: Row| {
         let passed = row.passed_at.map(|at| BestPass {
             at_ms: at.timestamp_millis(),
             schedules: row.schedules.map_or(0, i64::from).try_into().unwrap_or_default(),
             // Link to the best submission only if it is recent enough to be listed on the page.
-            best: row.best.filter(|best| best + i64::from(MAX_ATTEMPTS) > row.submissions).map(number),
+            best: row.best.filter(|best| best + i64::from(MAX_ATTEMPTS) > row.submissions).map(to_u32),
             score: row.score.and_then(|score| u32::try_from(score).ok()),
         });
-        let exercise_progress = ExerciseProgress { attempts: number(row.attempts), passed };
+        let exercise_progress = ExerciseProgress { attempts: to_u32(row.attempts), passed };
         (row.exercise, exercise_progress)
     };
     HomeworkProgress { exercises: rows.into_iter().map(exercise_progress).collect() }
@@ -298,17 +298,17 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
     let control = app.homework.control().await?;
     let draft = control.draft(&learner.0, exercise.slug).await?;
     let rows = control.homework(&learner.0).await?;
-    let of_exercise = rows.iter().find(|row| row.exercise == exercise.slug);
-    let count = of_exercise.map_or(0, |row| u32::try_from(row.submissions).unwrap_or_default());
+    let exercise_row = rows.iter().find(|row| row.exercise == exercise.slug);
+    let submission_count = exercise_row.map_or(0, |row| u32::try_from(row.submissions).unwrap_or_default());
     let homework_progress = to_progress(rows);
     let submissions = control.submissions(&learner.0, exercise.slug, MAX_ATTEMPTS).await?;
     // List the newest submission first. Submissions that hit an internal error do not count as attempts.
-    let mut left = homework_progress.of(exercise).attempts;
-    let attempts = (1..=count).rev().zip(submissions).map(|(number, of)| {
-        let counts = !matches!(of.graded, Graded::LabFailed { .. });
-        let counted = counts.then_some(left);
-        left -= u32::from(counts && left > 0);
-        let Submission { graded, text, submitted_at, .. } = of;
+    let mut attempt_number = homework_progress.of(exercise).attempts;
+    let attempts = (1..=submission_count).rev().zip(submissions).map(|(number, submission)| {
+        let is_attempt = !matches!(submission.graded, Graded::LabFailed { .. });
+        let counted = is_attempt.then_some(attempt_number);
+        attempt_number -= u32::from(is_attempt && attempt_number > 0);
+        let Submission { graded, text, submitted_at, .. } = submission;
         SubmissionView { number, counted, at_ms: submitted_at.timestamp_millis(), graded, text }
     });
     let attempts: Vec<SubmissionView> = attempts.collect();

@@ -13,9 +13,10 @@ pub(super) async fn next(State(app): State<App>, Path(run): Path<String>, learne
         Ok(page) => page,
         Err(error) => return problem(ApiError::lab(error)),
     };
-    let under_way = page.grading.iter().map(|grading| grading.nights.as_slice());
-    let mut all = under_way.chain(page.attempts.iter().map(|attempt| attempt.graded.nights()));
-    match all.find_map(|nights| run_after(nights, &run)) {
+    let nights_in_progress = page.grading.iter().map(|grading| grading.nights.as_slice());
+    let mut nights_per_submission =
+        nights_in_progress.chain(page.attempts.iter().map(|attempt| attempt.graded.nights()));
+    match nights_per_submission.find_map(|nights| run_after(nights, &run)) {
         Some(next) => Redirect::to(&format!("/runs/{next}?play=1")).into_response(),
         None => Redirect::to("/homework/your-lock#h-result").into_response(),
     }

@@ -29,18 +29,21 @@ pub enum SubmitError {
         "Your submission to \u{201c}{0}\u{201d} is still being graded. Wait for its result. Your text is saved as \
          the draft."
     )]
-    UnderWay(&'static str),
+    AlreadyGrading(&'static str),
     /// The draft could not be stored in the lab's database.
     #[error(transparent)]
     Lab(#[from] LabError),
 }
 
 /// Removes a learner's entry from [`Submissions::grading`] when dropped.
-struct GradingGuard(Arc<Submissions>, String);
+struct GradingGuard {
+    submissions: Arc<Submissions>,
+    learner: String,
+}
 
 impl Drop for GradingGuard {
     fn drop(&mut self) {
-        self.0.grading.lock().remove(&self.1);
+        self.submissions.grading.lock().remove(&self.learner);
     }
 }
 
@@ -76,12 +79,12 @@ impl Submissions {
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
         let progress = GradingProgress::of_learner(learner, save_run(archive.clone(), learner.to_owned()));
         match self.grading.lock().entry(learner.to_owned()) {
-            Entry::Occupied(other) => return Err(SubmitError::UnderWay(other.get().0.title)),
+            Entry::Occupied(other) => return Err(SubmitError::AlreadyGrading(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
         }
-        let guard = GradingGuard(self.clone(), learner.to_owned());
+        let guard = GradingGuard { submissions: self.clone(), learner: learner.to_owned() };
         Ok(tokio::spawn(async move {
-            let (lab, learner) = (&guard.0.lab, &guard.1);
+            let (lab, learner) = (&guard.submissions.lab, &guard.learner);
             let graded = grader::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
             let stored = store_submission(lab, &archive, learner, exercise, &text, graded).await;
             drop(guard);

@@ -17,7 +17,8 @@ impl LockTestReport<'_> {
             let status = self.promise_result(promise).shown_status;
             json!({ "promise": promise, "broken": status == TestStatus::Broken, "result": status })
         });
-        let list = |findings: &[LockFinding]| Value::from_iter(findings.iter().map(|one| self.finding_json(one)));
+        let list =
+            |findings: &[LockFinding]| Value::from_iter(findings.iter().map(|finding| self.finding_json(finding)));
         json!({
             "lock": self.profile,
             "result": self.overall_status(),

@@ -22,9 +22,14 @@ impl LockTestReport<'_> {
 
     fn promise_case(&self, promise: Promise) -> JunitCase {
         let is_about_promise = |finding: &&LockFinding| finding.promise == promise;
-        let findings = self.results.findings.iter().filter(is_about_promise).flat_map(|one| self.finding_lines(one));
-        let unconfirmed =
-            self.results.unconfirmed.iter().filter(is_about_promise).flat_map(|one| self.unconfirmed_lines(one));
+        let findings =
+            self.results.findings.iter().filter(is_about_promise).flat_map(|finding| self.finding_lines(finding));
+        let unconfirmed = self
+            .results
+            .unconfirmed
+            .iter()
+            .filter(is_about_promise)
+            .flat_map(|finding| self.unconfirmed_lines(finding));
         let result = self.promise_result(promise);
         let (verdict, lines) = match result.exit_status {
             TestStatus::Broken => (

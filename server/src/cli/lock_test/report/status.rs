@@ -35,22 +35,24 @@ impl LockTestReport<'_> {
     }
 
     pub(super) fn promise_result(&self, promise: Promise) -> PromiseResult {
-        let is_in = |findings: &[LockFinding]| findings.iter().any(|finding| finding.promise == promise);
-        let without_findings = if self.why_incomplete().is_empty() { TestStatus::Ok } else { TestStatus::Inconclusive };
-        let with_findings = if is_in(&self.results.findings) || self.protocol_check_evidence(promise).is_some() {
-            TestStatus::Broken
-        } else if is_in(&self.results.unconfirmed) {
-            TestStatus::Inconclusive
-        } else {
-            without_findings
-        };
+        let has_finding_in = |findings: &[LockFinding]| findings.iter().any(|finding| finding.promise == promise);
+        let status_without_findings =
+            if self.why_incomplete().is_empty() { TestStatus::Ok } else { TestStatus::Inconclusive };
+        let status_with_findings =
+            if has_finding_in(&self.results.findings) || self.protocol_check_evidence(promise).is_some() {
+                TestStatus::Broken
+            } else if has_finding_in(&self.results.unconfirmed) {
+                TestStatus::Inconclusive
+            } else {
+                status_without_findings
+            };
         // `--allow` accepts the findings of a promise, but not an incomplete test.
-        let exit_status = if self.allowed.contains(&promise) { without_findings } else { with_findings };
+        let exit_status = if self.allowed.contains(&promise) { status_without_findings } else { status_with_findings };
         let other_finding = self.results.findings.iter().find(|finding| finding.also_broken.contains(&promise));
         PromiseResult {
-            shown_status: if other_finding.is_some() { TestStatus::Broken } else { with_findings },
+            shown_status: if other_finding.is_some() { TestStatus::Broken } else { status_with_findings },
             exit_status,
-            is_waived: exit_status != with_findings,
+            is_waived: exit_status != status_with_findings,
             broken_along_with: other_finding.map(|finding| finding.promise),
         }
     }

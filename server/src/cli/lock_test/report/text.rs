@@ -42,16 +42,17 @@ impl LockTestReport<'_> {
     }
 
     fn promise_counts(&self) -> String {
-        let with = |status| {
+        let promises_with = |status| {
             Promise::ALL.into_iter().filter(move |promise| self.promise_result(*promise).shown_status == status)
         };
         let mut sentences = Vec::new();
-        let held = with(TestStatus::Ok).count();
-        if held > 0 {
-            sentences.push(format!("It kept {held} of {} promises.", Promise::ALL.len()));
+        let kept_count = promises_with(TestStatus::Ok).count();
+        if kept_count > 0 {
+            sentences.push(format!("It kept {kept_count} of {} promises.", Promise::ALL.len()));
         }
         for (label, status) in [("Broken", TestStatus::Broken), ("Unsure", TestStatus::Inconclusive)] {
-            let names = Vec::from_iter(with(status).map(|promise| self.mark_if_waived(promise.name(), promise)));
+            let names =
+                Vec::from_iter(promises_with(status).map(|promise| self.mark_if_waived(promise.name(), promise)));
             if !names.is_empty() {
                 sentences.push(format!("{label}: {}.", names.join(", ")));
             }
