@@ -1,4 +1,7 @@
 //! Says what a planned run does: where its fault strikes, and what followed.
+//!
+//! A *strike* is one fault that is aimed at replica A, mostly at one of its store requests. B is A's *rival* for the
+//! lock.
 
 mod run_so_far;
 
@@ -13,15 +16,15 @@ use crate::transcript::Transcript;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RivalProgress {
     /// The breach came while the message was still held up.
-    Stuck,
-    Asked,
-    Got,
+    StillHeldUp,
+    AskedForLock,
+    GotLock,
 }
 
 impl ScriptedRun {
     /// Says what the run does, without a full stop.
     pub fn title(&self) -> String {
-        self.describe(RivalProgress::Asked)
+        self.describe(RivalProgress::AskedForLock)
     }
 
     fn describe(&self, rival: RivalProgress) -> String {
@@ -39,18 +42,18 @@ impl ScriptedRun {
             ScriptKind::Healthy(Workload::RenewAfterTakeover) => "A renewed after B had taken over and died".to_owned(),
             ScriptKind::Healthy(Workload::HolderDies) => "B was killed while A waited for its lock".to_owned(),
         };
-        let mut letters = text.chars();
-        letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+        let mut chars = text.chars();
+        chars.next().map(|first| first.to_uppercase().chain(chars).collect()).unwrap_or_default()
     }
 
     /// Names the strike and the consequence in one sentence. If the run had not gone as planned up to the breach, it
     /// names the faults in the log instead.
     pub fn sentence(&self, breach: &Breach, transcript: &Transcript) -> String {
         let run_so_far = RunSoFar { transcript, until_us: breach.at_us };
-        if !run_so_far.confirm(self) {
+        if !run_so_far.went_as_planned(self) {
             return breach.sentence(transcript);
         }
-        format!("{}, and {}.", self.describe(run_so_far.rival()), breach.consequence())
+        format!("{}, and {}.", self.describe(run_so_far.rival_progress()), breach.consequence())
     }
 
     /// Orders the scripted runs that show one cause. The first explains it best: it has no fault, or strikes the faulty
@@ -102,12 +105,12 @@ impl StrikeMoment {
 impl PlannedStrike {
     /// Whether the fault falls between two requests of one call.
     fn splits_call(&self) -> bool {
-        let is_loop =
+        let is_polling =
             matches!(self.moment, StrikeMoment::Wait | StrikeMoment::GiveUp | StrikeMoment::BackgroundRenewal);
-        let comes_after = self.fault.holds() == Direction::Reply;
-        self.target
-            .as_ref()
-            .is_some_and(|target| !is_loop && if comes_after { target.nth < target.total } else { target.nth > 1 })
+        let strikes_after_request = self.fault.held_direction() == Direction::Reply;
+        let Some(target) = &self.target else { return false };
+        let has_request_on_other_side = if strikes_after_request { target.nth < target.total } else { target.nth > 1 };
+        !is_polling && has_request_on_other_side
     }
 
     fn describe(&self, rival: RivalProgress) -> String {
@@ -116,8 +119,8 @@ impl PlannedStrike {
         };
         let nodes = if self.is_subset { format!(" on {} of the five nodes", self.links.len()) } else { String::new() };
         let request = format!("request {nth} of {} (`{command}`){nodes}", self.moment.describe());
-        let is_stuck = rival == RivalProgress::Stuck;
-        let rival = if rival == RivalProgress::Got { "got" } else { "asked for" };
+        let is_stuck = rival == RivalProgress::StillHeldUp;
+        let rival_verb = if rival == RivalProgress::GotLock { "got" } else { "asked for" };
         match (self.fault, self.moment) {
             (ScriptedFault::LateRequest | ScriptedFault::LateRequestAfterRelease, _) if is_stuck => {
                 format!("{request} was held up")
@@ -127,7 +130,7 @@ impl PlannedStrike {
             (ScriptedFault::LateRequest, StrikeMoment::Wait | StrikeMoment::GiveUp) => {
                 format!("{request} arrived after B had released")
             }
-            (ScriptedFault::LateRequest, _) => format!("{request} arrived after B had {rival} the lock"),
+            (ScriptedFault::LateRequest, _) => format!("{request} arrived after B had {rival_verb} the lock"),
             (ScriptedFault::LateRequestAfterRelease, _) => format!("{request} arrived after B had come and gone"),
             (ScriptedFault::ErrorReply, _) => format!("the store answered {request} with an error"),
             (ScriptedFault::SlowReply, StrikeMoment::Wait) => {
@@ -136,7 +139,7 @@ impl PlannedStrike {
             (ScriptedFault::SlowReply, StrikeMoment::BackgroundRenewal) => {
                 format!("the reply to {request} came during A's release")
             }
-            (ScriptedFault::SlowReply, _) => format!("the reply to {request} came after B had {rival} the lock"),
+            (ScriptedFault::SlowReply, _) => format!("the reply to {request} came after B had {rival_verb} the lock"),
             (ScriptedFault::LostReply, _) => format!("the connection was reset after {request}"),
             (ScriptedFault::LostReplyAndRetry, _) => format!("A tried again after the reply to {request} was lost"),
             (ScriptedFault::LostRequest, _) => format!("the connection was reset before {request} arrived"),
@@ -149,7 +152,7 @@ impl PlannedStrike {
     fn describe_without_request(&self, rival: RivalProgress) -> &'static str {
         match (self.fault, self.moment) {
             (ScriptedFault::LateRequest | ScriptedFault::LateRequestAfterRelease, _)
-                if rival == RivalProgress::Stuck =>
+                if rival == RivalProgress::StillHeldUp =>
             {
                 "A was cut off"
             }

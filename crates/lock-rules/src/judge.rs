@@ -58,14 +58,14 @@ pub fn first_breach(transcript: &Transcript) -> Option<Breach> {
 /// Every breach of a run, the earliest first.
 pub fn breaches(transcript: &Transcript) -> Vec<Breach> {
     let acquisitions = acquisition::all(transcript);
-    let mut names: BTreeMap<&str, Vec<&LockAcquisition>> = BTreeMap::new();
+    let mut acquisitions_by_lock: BTreeMap<&str, Vec<&LockAcquisition>> = BTreeMap::new();
     for acquisition in &acquisitions {
-        names.entry(&acquisition.acquire.lock).or_default().push(acquisition);
+        acquisitions_by_lock.entry(&acquisition.acquire.lock).or_default().push(acquisition);
     }
-    let mut all = process_rules::breaches(transcript, &acquisitions);
-    all.extend(names.values().flat_map(|acquisitions| holders::breaches(acquisitions)));
-    all.extend(Waiters::new(transcript, &acquisitions).breaches());
-    rank_by_certainty(all, transcript)
+    let mut all_breaches = process_rules::breaches(transcript, &acquisitions);
+    all_breaches.extend(acquisitions_by_lock.values().flat_map(|acquisitions| holders::breaches(acquisitions)));
+    all_breaches.extend(Waiters::new(transcript, &acquisitions).breaches());
+    assess_and_sort(all_breaches, transcript)
 }
 
 /// Like [`breaches`], but takes the last acquire as the author's test of whether the lock is free, however short its wait.
@@ -74,13 +74,15 @@ pub fn scenario(transcript: &Transcript) -> ScenarioVerdict {
     let mut breaches = breaches(transcript);
     let acquisitions = acquisition::all(transcript);
     let waiters = Waiters::new(transcript, &acquisitions);
-    let last = waiters.last_refusal().filter(|last| breaches.iter().all(|breach| breach.seq != last.seq));
-    let ends_in_doubt = last.is_some() && !waiters.store_knows_lease();
-    breaches.extend(last.filter(|_| !ends_in_doubt));
-    ScenarioVerdict { breaches: rank_by_certainty(breaches, transcript), ends_in_doubt }
+    let last_refusal =
+        waiters.last_refusal().filter(|last_refusal| breaches.iter().all(|breach| breach.seq != last_refusal.seq));
+    let ends_in_doubt = last_refusal.is_some() && !waiters.store_knows_lease();
+    breaches.extend(last_refusal.filter(|_| !ends_in_doubt));
+    ScenarioVerdict { breaches: assess_and_sort(breaches, transcript), ends_in_doubt }
 }
 
-fn rank_by_certainty(mut breaches: Vec<Breach>, transcript: &Transcript) -> Vec<Breach> {
+/// Drops the breaches after the run's end, marks those that a slow machine can explain, and sorts the rest by time.
+fn assess_and_sort(mut breaches: Vec<Breach>, transcript: &Transcript) -> Vec<Breach> {
     // After the last step, the processes are stopped in any order.
     breaches.retain(|breach| breach.at_us <= transcript.end_us || breach.symptom == LockSymptom::Crashes);
     for breach in breaches.iter_mut().filter(|breach| !breach.is_proved()) {

@@ -1,5 +1,7 @@
 //! Plans the runs. Baseline runs play workloads without faults, and show the store requests of each call. Every further
 //! run strikes at one of these requests with one fault, or makes a condition last.
+//!
+//! In every run, the fault strikes replica A, while B and C compete with it for the lock.
 
 use domain::action::{Request, StoreError};
 use domain::ids::Endpoint;
@@ -13,7 +15,7 @@ pub const LEASE_MS: u64 = 2000;
 /// The longest real lease that the scripts wait for.
 pub const MAX_LEASE_MS: u64 = 15_000;
 /// How many renewals a long hold has. Together they outlast the first lease.
-pub(crate) const RENEWALS: usize = 4;
+pub(crate) const RENEWALS_PER_HOLD: usize = 4;
 /// The most requests of one call that are struck.
 const MAX_TARGET_REQUESTS: usize = 6;
 /// The most repetitions of one command that are struck in a polling loop.
@@ -139,7 +141,7 @@ pub(crate) enum ScriptedFault {
     ErrorReply,
 }
 
-const ON_ANY_REQUEST: &[ScriptedFault] = &[
+const FAULTS_FOR_ANY_REQUEST: &[ScriptedFault] = &[
     ScriptedFault::Kill,
     ScriptedFault::LateRequest,
     ScriptedFault::LateRequestAfterRelease,
@@ -152,24 +154,25 @@ const ON_ANY_REQUEST: &[ScriptedFault] = &[
     ScriptedFault::CancelAfter,
     ScriptedFault::ErrorReply,
 ];
-const ON_FAILURE: &[ScriptedFault] =
+const FAULTS_THAT_FAIL_A_CALL: &[ScriptedFault] =
     &[ScriptedFault::LostReply, ScriptedFault::LostRequest, ScriptedFault::CancelBefore, ScriptedFault::CancelAfter];
-const ON_FIRST_USE: &[ScriptedFault] = &[ScriptedFault::Kill, ScriptedFault::LateRequest, ScriptedFault::LostReply];
-const ON_HOLDING: &[ScriptedFault] = &[
+const FAULTS_FOR_FIRST_ACQUIRE: &[ScriptedFault] =
+    &[ScriptedFault::Kill, ScriptedFault::LateRequest, ScriptedFault::LostReply];
+const FAULTS_WHILE_HOLDING: &[ScriptedFault] = &[
     ScriptedFault::Kill,
     ScriptedFault::LateRequest,
     ScriptedFault::LateRequestAfterRelease,
     ScriptedFault::LostRequest,
     ScriptedFault::ScriptsForgotten,
 ];
-const ON_WAITER: &[ScriptedFault] = &[
+const FAULTS_WHILE_WAITING: &[ScriptedFault] = &[
     ScriptedFault::Kill,
     ScriptedFault::LateRequest,
     ScriptedFault::SlowReply,
     ScriptedFault::LostReply,
     ScriptedFault::CancelAfter,
 ];
-const ON_SOME_NODES: &[ScriptedFault] = &[ScriptedFault::LateRequest, ScriptedFault::LostReply];
+const FAULTS_FOR_SOME_NODES: &[ScriptedFault] = &[ScriptedFault::LateRequest, ScriptedFault::LostReply];
 
 /// The library's real lease is too long to wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -212,32 +215,37 @@ pub fn strikes(
             plan.add_lasting_condition(&renewing, condition);
         }
     }
-    if plain.acquire(0).iter().map(|one| one.command()).ne(plain.acquire(1).iter().map(|one| one.command())) {
-        plan.strike(&plain, StrikeMoment::FirstAcquire, &plain.acquire(0), ON_FIRST_USE);
+    if plain
+        .acquire_requests(0)
+        .iter()
+        .map(|message| message.command())
+        .ne(plain.acquire_requests(1).iter().map(|message| message.command()))
+    {
+        plan.add_strikes(&plain, StrikeMoment::FirstAcquire, &plain.acquire_requests(0), FAULTS_FOR_FIRST_ACQUIRE);
     }
-    plan.strike_hold(&plain, ON_ANY_REQUEST);
+    plan.add_strikes_on_holder(&plain, FAULTS_FOR_ANY_REQUEST);
     if plan.stores.len() == 1 && !plain.transcript.has_sessions() {
-        plan.strike(&plain, StrikeMoment::EarlyRelease, &plain.release(), &[ScriptedFault::LostReply]);
+        plan.add_strikes(&plain, StrikeMoment::EarlyRelease, &plain.release_requests(), &[ScriptedFault::LostReply]);
     }
     if has_optional_watchdog {
         // Acquire and release send what they sent above, but now a failure may leave the renewals running.
-        plan.strike_hold(&renewing, ON_FAILURE);
+        plan.add_strikes_on_holder(&renewing, FAULTS_THAT_FAIL_A_CALL);
     }
     let waiting = BaselineRun { transcript: waiting, ..plain };
-    plan.strike(&waiting, StrikeMoment::Wait, &waiting.wait(), ON_WAITER);
+    plan.add_strikes(&waiting, StrikeMoment::Wait, &waiting.wait_requests(), FAULTS_WHILE_WAITING);
     let giving_up = BaselineRun { transcript: giving_up, ..plain };
-    plan.strike(&giving_up, StrikeMoment::GiveUp, &giving_up.wait(), &[ScriptedFault::LateRequest]);
+    plan.add_strikes(&giving_up, StrikeMoment::GiveUp, &giving_up.wait_requests(), &[ScriptedFault::LateRequest]);
     if has_optional_watchdog {
         // A grant that a waiter overlooks soon expires, unless the library renews it.
-        plan.strike(
+        plan.add_strikes(
             &renewing,
             StrikeMoment::Wait,
-            &waiting.wait(),
+            &waiting.wait_requests(),
             &[ScriptedFault::LostReply, ScriptedFault::CancelAfter],
         );
-        plan.strike(&renewing, StrikeMoment::GiveUp, &giving_up.wait(), &[ScriptedFault::LateRequest]);
+        plan.add_strikes(&renewing, StrikeMoment::GiveUp, &giving_up.wait_requests(), &[ScriptedFault::LateRequest]);
     }
-    plan.add(&plain, StrikeMoment::Waiting, None, ScriptedFault::LateRequest, plan.stores);
+    plan.add_run(&plain, StrikeMoment::Waiting, None, ScriptedFault::LateRequest, plan.stores);
     let late_renewal = (plain.behaviour.renewal == RenewalMode::OnRequest).then_some(Workload::RenewAfterTakeover);
     for workload in [Workload::HolderDies, Workload::Compete].into_iter().chain(late_renewal) {
         plan.scripted_runs.push(ScriptedRun {
@@ -279,17 +287,17 @@ impl LockBaseline {
         let stores = profile.info().uses;
         let plain = BaselineRun::of(plain, false, stores)?;
         let waiting = BaselineRun { transcript: waiting, ..plain };
-        let polls: Vec<&str> = waiting.wait().into_iter().map(StoreMessage::command).collect();
+        let polls: Vec<&str> = waiting.wait_requests().into_iter().map(StoreMessage::command).collect();
         Ok(LockBaseline {
             profile: profile.clone(),
             plain: plain.behaviour,
             renewing: BaselineRun::of(renewing, true, stores)?.behaviour,
             requests: RequestCounts {
-                first_acquire: plain.acquire(0).len(),
-                acquire: plain.acquire(1).len(),
+                first_acquire: plain.acquire_requests(0).len(),
+                acquire: plain.acquire_requests(1).len(),
                 wait: target_requests(&polls, true).last().map_or(0, |target| target.nth as usize),
-                renew: plain.renewal(RENEWALS - 1).len(),
-                release: plain.release().len(),
+                renew: plain.renewal_requests(RENEWALS_PER_HOLD - 1).len(),
+                release: plain.release_requests().len(),
             },
             uses_cached_scripts: plain.uses_cached_scripts(),
         })
@@ -308,14 +316,16 @@ struct BaselineRun<'a> {
 impl<'a> BaselineRun<'a> {
     fn of(transcript: &'a Transcript, renew: bool, stores: &[Endpoint]) -> Result<BaselineRun<'a>, LeaseTooLong> {
         let calls = || transcript.calls.iter().filter(|call| call.replica == "A");
-        let grant = calls().find(|call| call.success() == Some(true)).and_then(|call| call.answer.as_ref());
+        let grant = calls().find(|call| call.reported_success() == Some(true)).and_then(|call| call.answer.as_ref());
         let lease_ms = grant.and_then(|grant| grant.reply.lease_ms).unwrap_or(LEASE_MS);
         if lease_ms > MAX_LEASE_MS {
             return Err(LeaseTooLong { lease_ms });
         }
         let renewal = if grant.is_some_and(|grant| grant.reply.renews) {
             RenewalMode::ByItself
-        } else if calls().any(|call| matches!(call.request, Request::Renew { .. }) && call.success() == Some(true)) {
+        } else if calls()
+            .any(|call| matches!(call.request, Request::Renew { .. }) && call.reported_success() == Some(true))
+        {
             RenewalMode::OnRequest
         } else {
             RenewalMode::None
@@ -328,22 +338,22 @@ impl<'a> BaselineRun<'a> {
         })
     }
 
-    /// The requests of A's call number `index`, counted from 0 among the calls that satisfy `is`.
-    fn requests(&self, index: usize, is: fn(&Request) -> bool) -> Vec<&'a StoreMessage> {
-        let mut calls = self.transcript.calls.iter().filter(|call| call.replica == "A" && is(&call.request));
+    /// The requests of A's call number `index`, counted from 0 among the calls that satisfy `is_wanted`.
+    fn requests(&self, index: usize, is_wanted: fn(&Request) -> bool) -> Vec<&'a StoreMessage> {
+        let mut calls = self.transcript.calls.iter().filter(|call| call.replica == "A" && is_wanted(&call.request));
         let messages = calls.nth(index).into_iter().flat_map(|call| self.transcript.messages_of(call));
         messages.filter(|message| Some(message.to) == self.link).collect()
     }
 
-    fn acquire(&self, index: usize) -> Vec<&'a StoreMessage> {
+    fn acquire_requests(&self, index: usize) -> Vec<&'a StoreMessage> {
         self.requests(index, |request| matches!(request, Request::Acquire { .. }))
     }
 
-    fn renewal(&self, index: usize) -> Vec<&'a StoreMessage> {
+    fn renewal_requests(&self, index: usize) -> Vec<&'a StoreMessage> {
         self.requests(index, |request| matches!(request, Request::Renew { .. }))
     }
 
-    fn release(&self) -> Vec<&'a StoreMessage> {
+    fn release_requests(&self) -> Vec<&'a StoreMessage> {
         self.requests(1, |request| *request == Request::Release)
     }
 
@@ -357,11 +367,11 @@ impl<'a> BaselineRun<'a> {
     }
 
     /// The requests that A sent while B held the lock.
-    fn wait(&self) -> Vec<&'a StoreMessage> {
+    fn wait_requests(&self) -> Vec<&'a StoreMessage> {
         let release =
             self.transcript.calls.iter().filter(|call| call.replica == "B" && call.request == Request::Release);
         let until_us = release.map(|call| call.sent_us).min().unwrap_or(u64::MAX);
-        self.acquire(1).into_iter().filter(|message| message.at_us < until_us).collect()
+        self.acquire_requests(1).into_iter().filter(|message| message.at_us < until_us).collect()
     }
 
     fn uses_cached_scripts(&self) -> bool {
@@ -374,10 +384,10 @@ fn is_cached_script(command: &str) -> bool {
 }
 
 /// Chooses the requests of a call that are struck. Of many, it takes the last, because the first set up a connection.
-pub(crate) fn target_requests(commands: &[&str], is_loop: bool) -> Vec<TargetRequest> {
+pub(crate) fn target_requests(commands: &[&str], is_polling: bool) -> Vec<TargetRequest> {
     let mut targets: Vec<TargetRequest> = Vec::new();
     for (nth, command) in (1..).zip(commands) {
-        if is_loop && targets.iter().filter(|target| target.command == *command).count() == MAX_POLLS {
+        if is_polling && targets.iter().filter(|target| target.command == *command).count() == MAX_POLLS {
             break;
         }
         targets.push(TargetRequest { nth, total: commands.len() as u64, command: (*command).to_owned() });
@@ -404,32 +414,35 @@ impl StrikePlanner {
         }
     }
 
-    fn strike_hold(&mut self, baseline: &BaselineRun, on_calls: &[ScriptedFault]) {
-        self.strike(baseline, StrikeMoment::Acquire, &baseline.acquire(1), on_calls);
-        self.strike(baseline, StrikeMoment::Release, &baseline.release(), on_calls);
+    fn add_strikes_on_holder(&mut self, baseline: &BaselineRun, call_faults: &[ScriptedFault]) {
+        self.add_strikes(baseline, StrikeMoment::Acquire, &baseline.acquire_requests(1), call_faults);
+        self.add_strikes(baseline, StrikeMoment::Release, &baseline.release_requests(), call_faults);
         match baseline.behaviour.renewal {
             RenewalMode::None => {}
-            RenewalMode::ByItself => {
-                self.strike(baseline, StrikeMoment::BackgroundRenewal, &baseline.background_renewals(), ON_ANY_REQUEST)
-            }
+            RenewalMode::ByItself => self.add_strikes(
+                baseline,
+                StrikeMoment::BackgroundRenewal,
+                &baseline.background_renewals(),
+                FAULTS_FOR_ANY_REQUEST,
+            ),
             RenewalMode::OnRequest => {
-                let first = baseline.renewal(0);
-                let last = baseline.renewal(RENEWALS - 1);
-                self.strike(baseline, StrikeMoment::Renew, &first, ON_ANY_REQUEST);
-                if first.iter().map(|one| one.command()).ne(last.iter().map(|one| one.command())) {
-                    self.strike(baseline, StrikeMoment::LaterRenew, &last, ON_ANY_REQUEST);
+                let first = baseline.renewal_requests(0);
+                let last = baseline.renewal_requests(RENEWALS_PER_HOLD - 1);
+                self.add_strikes(baseline, StrikeMoment::Renew, &first, FAULTS_FOR_ANY_REQUEST);
+                if first.iter().map(|message| message.command()).ne(last.iter().map(|message| message.command())) {
+                    self.add_strikes(baseline, StrikeMoment::LaterRenew, &last, FAULTS_FOR_ANY_REQUEST);
                 }
             }
         }
-        for fault in ON_HOLDING
+        for fault in FAULTS_WHILE_HOLDING
             .iter()
             .filter(|fault| **fault != ScriptedFault::ScriptsForgotten || baseline.uses_cached_scripts())
         {
-            self.add(baseline, StrikeMoment::Holding, None, *fault, self.stores);
+            self.add_run(baseline, StrikeMoment::Holding, None, *fault, self.stores);
         }
     }
 
-    fn strike(
+    fn add_strikes(
         &mut self,
         baseline: &BaselineRun,
         moment: StrikeMoment,
@@ -452,15 +465,15 @@ impl StrikePlanner {
                 if !applies {
                     continue;
                 }
-                self.add(baseline, moment, Some(target.clone()), fault, self.stores);
+                self.add_run(baseline, moment, Some(target.clone()), fault, self.stores);
                 if self.stores.len() > 1
                     && !is_wait
                     && moment != StrikeMoment::FirstAcquire
-                    && ON_SOME_NODES.contains(&fault)
+                    && FAULTS_FOR_SOME_NODES.contains(&fault)
                 {
                     // Take the last nodes, so that a library which asks one after the other has the first ones already.
                     for count in 1..=self.stores.len() / 2 + 1 {
-                        self.add(
+                        self.add_run(
                             baseline,
                             moment,
                             Some(target.clone()),
@@ -473,7 +486,7 @@ impl StrikePlanner {
         }
     }
 
-    fn add(
+    fn add_run(
         &mut self,
         baseline: &BaselineRun,
         moment: StrikeMoment,

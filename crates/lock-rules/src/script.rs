@@ -13,7 +13,8 @@ use domain::setup::{Setup, StrategyName};
 use scenario::{Expect, Scenario, Step};
 
 use crate::plan::{
-    LEASE_MS, PlannedStrike, RENEWALS, RenewalMode, ScriptKind, ScriptedFault, ScriptedRun, StrikeMoment, Workload,
+    LEASE_MS, PlannedStrike, RENEWALS_PER_HOLD, RenewalMode, ScriptKind, ScriptedFault, ScriptedRun, StrikeMoment,
+    Workload,
 };
 
 /// The lease of B and C. It outlasts every run, so that only a bug can end it.
@@ -22,7 +23,7 @@ pub(crate) const LONG_LEASE_MS: u64 = 120_000;
 pub(crate) const PAST_LEASE_MS: u64 = 900;
 /// The `wait_ms` of an acquire that should find the lock free.
 pub(crate) const PROBE_MS: u64 = 400;
-const GIVE_UP_MS: u64 = 1000;
+const GIVE_UP_WAIT_MS: u64 = 1000;
 /// How long a waiter stays after the lock should be free. It exceeds the time for which the rules let it sleep.
 const EXTRA_WAIT_MS: u64 = 6000;
 /// The time for something that the log cannot show, such as a call reaching its library's queue.
@@ -71,27 +72,28 @@ impl ScriptedRun {
     pub(crate) fn steps(&self) -> Vec<Action> {
         let mut script = ScriptBuilder { scripted_run: self, steps: Vec::new() };
         match &self.kind {
-            ScriptKind::Healthy(workload) => script.healthy(*workload),
-            ScriptKind::WithStrike(strike) => script.with_strike(strike),
-            ScriptKind::Lasting(condition, stores) => script.lasting(*condition, stores),
+            ScriptKind::Healthy(workload) => script.play_workload(*workload),
+            ScriptKind::WithStrike(strike) => script.play_strike(strike),
+            ScriptKind::Lasting(condition, stores) => script.play_lasting_condition(*condition, stores),
         }
         script.steps
     }
 }
 
+/// Collects the steps of one scripted run. Its methods only append steps, and run nothing.
 struct ScriptBuilder<'a> {
     scripted_run: &'a ScriptedRun,
     steps: Vec<Action>,
 }
 
 impl ScriptBuilder<'_> {
-    fn healthy(&mut self, workload: Workload) {
+    fn play_workload(&mut self, workload: Workload) {
         self.warm_up();
         match workload {
             Workload::Hold => {
                 self.warm_up();
-                self.acquire(0);
-                self.renewals(RENEWALS);
+                self.a_acquires(0);
+                self.hold_through_renewals(RENEWALS_PER_HOLD);
                 self.acquire_and_release("B", 0);
                 self.release("A");
                 if self.renews_by_itself() {
@@ -99,16 +101,16 @@ impl ScriptBuilder<'_> {
                 }
             }
             Workload::Wait => {
-                self.acquire_long("B", 0);
-                self.start_call("A", self.request(self.long_wait_ms()));
+                self.acquire_with_long_lease("B", 0);
+                self.start_call("A", self.acquire_request(self.long_wait_ms()));
                 self.sleep(self.lease_ms() + 2 * SHORT_WAIT_MS);
                 self.release("B");
                 self.await_answer("A");
                 self.release("A");
             }
             Workload::GiveUp => {
-                self.acquire_long("B", 0);
-                self.start_call("A", self.request(GIVE_UP_MS));
+                self.acquire_with_long_lease("B", 0);
+                self.start_call("A", self.acquire_request(GIVE_UP_WAIT_MS));
                 self.sleep(2 * SHORT_WAIT_MS);
                 self.start_call(
                     "C",
@@ -121,9 +123,9 @@ impl ScriptBuilder<'_> {
                 self.release("C");
             }
             Workload::Compete => {
-                self.acquire_long("B", 0);
-                self.start_call("A", self.request(self.long_wait_ms()));
-                self.start_call("C", self.request(self.long_wait_ms()));
+                self.acquire_with_long_lease("B", 0);
+                self.start_call("A", self.acquire_request(self.long_wait_ms()));
+                self.start_call("C", self.acquire_request(self.long_wait_ms()));
                 self.sleep(2 * SHORT_WAIT_MS);
                 self.release("B");
                 // Either may win. The release of the one that still waits is skipped.
@@ -135,27 +137,27 @@ impl ScriptBuilder<'_> {
                 }
             }
             Workload::RenewAfterTakeover => {
-                self.acquire(0);
-                self.take_over();
+                self.a_acquires(0);
+                self.b_takes_over();
                 self.steps.push(Action::Kill(vec!["B".to_owned()]));
                 self.call("A", Request::Renew { lease_ms: LONG_LEASE_MS });
                 self.sleep_past_lease();
-                return self.call("C", self.request(self.takeover_wait_ms()));
+                return self.call("C", self.acquire_request(self.takeover_wait_ms()));
             }
             Workload::HolderDies => {
-                self.call("B", self.request(0));
-                self.start_call("A", self.request(self.long_wait_ms()));
+                self.call("B", self.acquire_request(0));
+                self.start_call("A", self.acquire_request(self.long_wait_ms()));
                 self.sleep(2 * SHORT_WAIT_MS);
                 self.steps.push(Action::Kill(vec!["B".to_owned()]));
                 self.await_answer("A");
                 self.release("A");
-                return self.acquire_long("C", PROBE_MS);
+                return self.acquire_with_long_lease("C", PROBE_MS);
             }
         }
-        self.acquire_long("B", PROBE_MS);
+        self.acquire_with_long_lease("B", PROBE_MS);
     }
 
-    fn with_strike(&mut self, strike: &PlannedStrike) {
+    fn play_strike(&mut self, strike: &PlannedStrike) {
         let links = LinkSet { replica: vec!["A".to_owned()], endpoint: strike.links.clone() };
         self.prepare(strike.moment);
         match (&strike.target, strike.fault) {
@@ -170,7 +172,11 @@ impl ScriptBuilder<'_> {
                 self.trigger_fault(strike);
             }
             (Some(target), fault) => {
-                self.steps.push(Action::Hold { links: links.clone(), what: fault.holds(), nth: Some(target.nth) });
+                self.steps.push(Action::Hold {
+                    links: links.clone(),
+                    what: fault.held_direction(),
+                    nth: Some(target.nth),
+                });
                 self.trigger_fault(strike);
                 if strike.links.len() > 1 || strike.is_subset {
                     self.sleep(SHORT_WAIT_MS);
@@ -184,8 +190,8 @@ impl ScriptBuilder<'_> {
         match strike.moment {
             StrikeMoment::Wait | StrikeMoment::GiveUp | StrikeMoment::Waiting => self.strike_waiter(strike, &links),
             StrikeMoment::EarlyRelease => {
-                self.reset(&links);
-                self.resume(strike, &links);
+                self.reset_connections(&links);
+                self.end_fault_and_await_answer(strike, &links);
             }
             _ => self.strike_holder(strike, &links),
         }
@@ -198,21 +204,21 @@ impl ScriptBuilder<'_> {
         }
         match moment {
             StrikeMoment::FirstAcquire | StrikeMoment::Acquire => {}
-            StrikeMoment::Release | StrikeMoment::BackgroundRenewal => self.acquire(0),
-            StrikeMoment::EarlyRelease => self.acquire_long("A", 0),
+            StrikeMoment::Release | StrikeMoment::BackgroundRenewal => self.a_acquires(0),
+            StrikeMoment::EarlyRelease => self.acquire_with_long_lease("A", 0),
             StrikeMoment::Renew | StrikeMoment::LaterRenew => {
-                self.acquire(0);
-                self.renewals(if moment == StrikeMoment::Renew { 0 } else { RENEWALS - 1 });
+                self.a_acquires(0);
+                self.hold_through_renewals(if moment == StrikeMoment::Renew { 0 } else { RENEWALS_PER_HOLD - 1 });
                 self.sleep(self.lease_ms() / 3);
             }
             StrikeMoment::Holding => {
-                self.acquire(0);
-                self.renewals(RENEWALS);
+                self.a_acquires(0);
+                self.hold_through_renewals(RENEWALS_PER_HOLD);
             }
-            StrikeMoment::Wait | StrikeMoment::GiveUp => self.acquire_long("B", 0),
+            StrikeMoment::Wait | StrikeMoment::GiveUp => self.acquire_with_long_lease("B", 0),
             StrikeMoment::Waiting => {
-                self.acquire_long("B", 0);
-                self.start_call("A", self.request(self.lease_ms() + self.long_wait_ms()));
+                self.acquire_with_long_lease("B", 0);
+                self.start_call("A", self.acquire_request(self.lease_ms() + self.long_wait_ms()));
                 self.sleep(2 * SHORT_WAIT_MS);
             }
         }
@@ -221,11 +227,11 @@ impl ScriptBuilder<'_> {
     /// Goes on until the fault has met a request of A.
     fn trigger_fault(&mut self, strike: &PlannedStrike) {
         match strike.moment {
-            StrikeMoment::FirstAcquire | StrikeMoment::Acquire => self.acquire(0),
-            StrikeMoment::Renew | StrikeMoment::LaterRenew => self.renew(),
+            StrikeMoment::FirstAcquire | StrikeMoment::Acquire => self.a_acquires(0),
+            StrikeMoment::Renew | StrikeMoment::LaterRenew => self.a_renews(),
             StrikeMoment::Release | StrikeMoment::EarlyRelease => self.release("A"),
-            StrikeMoment::Wait => self.acquire(self.long_wait_ms()),
-            StrikeMoment::GiveUp => self.acquire(GIVE_UP_MS),
+            StrikeMoment::Wait => self.a_acquires(self.long_wait_ms()),
+            StrikeMoment::GiveUp => self.a_acquires(GIVE_UP_WAIT_MS),
             StrikeMoment::BackgroundRenewal if strike.fault == ScriptedFault::ErrorReply => {
                 let event = EventPattern { kind: "fault_ended".to_owned(), replica: None, fields: BTreeMap::new() };
                 self.steps.push(Action::Wait(Wait::Event { event, count: 1, limit_ms: 3 * self.lease_ms() }));
@@ -244,66 +250,66 @@ impl ScriptBuilder<'_> {
         match strike.fault {
             ScriptedFault::Kill => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
-                self.free_link(strike, links);
+                self.end_link_fault(strike, links);
                 self.check_expiry();
             }
             ScriptedFault::SlowReply if strike.moment == StrikeMoment::BackgroundRenewal => {
                 self.start_call("A", Request::Release);
                 self.sleep(SHORT_WAIT_MS);
-                self.resume(strike, links);
+                self.end_fault_and_await_answer(strike, links);
                 self.sleep(self.lease_ms());
-                self.acquire_long("B", PROBE_MS);
+                self.acquire_with_long_lease("B", PROBE_MS);
             }
             ScriptedFault::LateRequest | ScriptedFault::SlowReply => {
-                self.acquire_long("B", self.lease_ms() + PAST_LEASE_MS);
-                self.resume(strike, links);
+                self.acquire_with_long_lease("B", self.lease_ms() + PAST_LEASE_MS);
+                self.end_fault_and_await_answer(strike, links);
                 self.check_rivals_lock(strike.moment);
             }
             ScriptedFault::LateRequestAfterRelease => {
                 self.acquire_and_release("B", self.lease_ms() + PAST_LEASE_MS);
-                self.resume(strike, links);
+                self.end_fault_and_await_answer(strike, links);
                 // A program whose library renews by itself never asks, so the library must speak first.
                 self.await_background_renewal();
-                self.renew();
+                self.a_renews();
                 self.acquire_and_release("B", 0);
                 self.release("A");
-                self.acquire_long("B", PROBE_MS);
+                self.acquire_with_long_lease("B", PROBE_MS);
             }
             ScriptedFault::ErrorReply => {
-                self.resume(strike, links);
+                self.end_fault_and_await_answer(strike, links);
                 self.acquire_and_release("B", 0);
                 self.await_background_renewal();
                 self.acquire_and_release("B", 0);
-                self.renew();
+                self.a_renews();
                 self.check_recovery();
             }
             ScriptedFault::LostReply | ScriptedFault::LostRequest => {
-                self.reset(links);
-                self.resume(strike, links);
-                self.renew();
-                self.acquire_long(
+                self.reset_connections(links);
+                self.end_fault_and_await_answer(strike, links);
+                self.a_renews();
+                self.acquire_with_long_lease(
                     "B",
                     if strike.target.is_none() { self.lease_ms() + PAST_LEASE_MS } else { PROBE_MS },
                 );
-                self.renew();
+                self.a_renews();
                 self.await_background_renewal();
                 self.release("B");
                 self.check_recovery();
             }
             ScriptedFault::LostReplyAndRetry => {
-                self.reset(links);
-                self.resume(strike, links);
+                self.reset_connections(links);
+                self.end_fault_and_await_answer(strike, links);
                 self.sleep(self.lease_ms() / 2);
                 // The first try may still meet the dead connection.
-                self.acquire(0);
-                self.acquire(0);
+                self.a_acquires(0);
+                self.a_acquires(0);
                 // B waits beyond the lease of the lost grant, but not beyond that of the new one.
-                self.acquire_long("B", self.lease_ms() * 3 / 4);
+                self.acquire_with_long_lease("B", self.lease_ms() * 3 / 4);
             }
             ScriptedFault::ScriptsForgotten => {
                 self.steps.extend(links.endpoint.iter().map(|node| Action::Node(NodeAction::ScriptFlush(*node))));
-                self.resume(strike, links);
-                self.renew();
+                self.end_fault_and_await_answer(strike, links);
+                self.a_renews();
                 // B must not come before A has tried again, because B may load the scripts for both.
                 self.check_recovery();
             }
@@ -314,7 +320,7 @@ impl ScriptBuilder<'_> {
                 if strike.moment != StrikeMoment::Release {
                     return self.check_expiry();
                 }
-                self.acquire_long("B", PROBE_MS);
+                self.acquire_with_long_lease("B", PROBE_MS);
             }
         }
     }
@@ -323,7 +329,7 @@ impl ScriptBuilder<'_> {
         match (strike.fault, strike.moment) {
             (ScriptedFault::Kill, _) => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
-                self.free_link(strike, links);
+                self.end_link_fault(strike, links);
                 self.release("B");
                 return self.check_expiry();
             }
@@ -332,8 +338,8 @@ impl ScriptBuilder<'_> {
                 self.release("B");
             }
             (ScriptedFault::LostReply, _) => {
-                self.reset(links);
-                self.free_link(strike, links);
+                self.reset_connections(links);
+                self.end_link_fault(strike, links);
                 self.sleep(2 * SHORT_WAIT_MS);
                 self.release("B");
                 self.await_answer("A");
@@ -342,40 +348,40 @@ impl ScriptBuilder<'_> {
                 self.release("B");
                 // A notice of the release overtakes the reply.
                 self.sleep(SHORT_WAIT_MS);
-                self.resume(strike, links);
+                self.end_fault_and_await_answer(strike, links);
                 self.release("A");
-                return self.acquire_long("B", PROBE_MS);
+                return self.acquire_with_long_lease("B", PROBE_MS);
             }
             (_, StrikeMoment::Waiting) => {
                 self.sleep_past_lease();
-                self.free_link(strike, links);
+                self.end_link_fault(strike, links);
                 self.release("B");
                 self.await_answer("A");
-                self.acquire_long("C", 0);
-                self.renew();
+                self.acquire_with_long_lease("C", 0);
+                self.a_renews();
                 self.await_background_renewal();
                 self.release("C");
             }
             (_, moment) => {
                 if moment == StrikeMoment::GiveUp {
-                    self.sleep(GIVE_UP_MS + SHORT_WAIT_MS);
+                    self.sleep(GIVE_UP_WAIT_MS + SHORT_WAIT_MS);
                 }
                 self.release("B");
-                self.resume(strike, links);
+                self.end_fault_and_await_answer(strike, links);
             }
         }
         self.release("A");
         if strike.fault != ScriptedFault::LateRequest || strike.moment == StrikeMoment::GiveUp {
             return self.check_expiry();
         }
-        self.acquire_long("B", PROBE_MS);
+        self.acquire_with_long_lease("B", PROBE_MS);
     }
 
     /// Lets A carry on as a holder, and tries after each of its calls whether B's lock has gone.
     fn check_rivals_lock(&mut self, moment: StrikeMoment) {
         if moment != StrikeMoment::Release {
             self.acquire_and_release("C", 0);
-            self.renew();
+            self.a_renews();
             if self.renews_by_itself() || !matches!(moment, StrikeMoment::FirstAcquire | StrikeMoment::Acquire) {
                 // A renewal may have cut B's lease down to A's.
                 self.sleep_past_lease();
@@ -383,7 +389,7 @@ impl ScriptBuilder<'_> {
             self.acquire_and_release("C", 0);
             self.release("A");
         }
-        self.acquire_long("C", 0);
+        self.acquire_with_long_lease("C", 0);
     }
 
     /// Checks that the lock becomes free, and that A's process can use it again. The first try of each call may still
@@ -392,20 +398,20 @@ impl ScriptBuilder<'_> {
         self.release("A");
         self.release("A");
         self.sleep_past_lease();
-        self.acquire(PROBE_MS);
-        self.acquire(self.takeover_wait_ms());
+        self.a_acquires(PROBE_MS);
+        self.a_acquires(self.takeover_wait_ms());
         self.release("A");
-        self.take_over();
+        self.b_takes_over();
     }
 
     /// Checks that whatever A has left in the store ends with its lease.
     fn check_expiry(&mut self) {
         self.sleep_past_lease();
-        self.take_over();
+        self.b_takes_over();
     }
 
     /// B asks with A's lease, because some libraries measure the holder's lease by their own.
-    fn take_over(&mut self) {
+    fn b_takes_over(&mut self) {
         self.call("B", Request::Acquire { lease_ms: LEASE_MS, wait_ms: self.takeover_wait_ms(), renew: false });
     }
 
@@ -419,16 +425,16 @@ impl ScriptBuilder<'_> {
         // Do not wait for the answer yet: a library may finish its request before it gives in.
         self.sleep(2 * SHORT_WAIT_MS);
         if strike.fault == ScriptedFault::CancelBefore {
-            self.reset(links);
+            self.reset_connections(links);
         }
-        self.resume(strike, links);
+        self.end_fault_and_await_answer(strike, links);
     }
 
-    fn reset(&mut self, links: &LinkSet) {
+    fn reset_connections(&mut self, links: &LinkSet) {
         self.steps.extend([Action::Cut(links.clone()), Action::Heal { links: links.clone(), drop: true }]);
     }
 
-    fn free_link(&mut self, strike: &PlannedStrike, links: &LinkSet) {
+    fn end_link_fault(&mut self, strike: &PlannedStrike, links: &LinkSet) {
         match (&strike.target, strike.fault) {
             (Some(_), _) => self.steps.push(Action::LetGo { links: links.clone(), what: None }),
             (None, ScriptedFault::LateRequest | ScriptedFault::LateRequestAfterRelease) => {
@@ -439,24 +445,24 @@ impl ScriptBuilder<'_> {
     }
 
     /// Ends the fault, and waits for the call that it has struck.
-    fn resume(&mut self, strike: &PlannedStrike, links: &LinkSet) {
-        self.free_link(strike, links);
+    fn end_fault_and_await_answer(&mut self, strike: &PlannedStrike, links: &LinkSet) {
+        self.end_link_fault(strike, links);
         self.await_answer("A");
     }
 
     /// One use of the lock, after which A's library has connected and loaded its scripts.
     fn warm_up(&mut self) {
-        self.acquire(0);
+        self.a_acquires(0);
         self.release("A");
     }
 
-    fn renewals(&mut self, count: usize) {
+    fn hold_through_renewals(&mut self, count: usize) {
         let interval_ms = self.lease_ms() / 3;
         match self.scripted_run.behaviour.renewal {
             RenewalMode::ByItself if count > 0 => self.sleep(count as u64 * interval_ms),
             RenewalMode::OnRequest => (0..count).for_each(|_| {
                 self.sleep(interval_ms);
-                self.renew();
+                self.a_renews();
             }),
             RenewalMode::ByItself | RenewalMode::None => {}
         }
@@ -489,15 +495,15 @@ impl ScriptBuilder<'_> {
         self.steps.push(Action::Wait(Wait::Ms(ms.max(1))));
     }
 
-    fn request(&self, wait_ms: u64) -> Request {
+    fn acquire_request(&self, wait_ms: u64) -> Request {
         Request::Acquire { lease_ms: LEASE_MS, wait_ms, renew: self.scripted_run.renew }
     }
 
-    fn acquire(&mut self, wait_ms: u64) {
-        self.call("A", self.request(wait_ms));
+    fn a_acquires(&mut self, wait_ms: u64) {
+        self.call("A", self.acquire_request(wait_ms));
     }
 
-    fn renew(&mut self) {
+    fn a_renews(&mut self) {
         self.call("A", Request::Renew { lease_ms: LEASE_MS });
     }
 
@@ -505,13 +511,12 @@ impl ScriptBuilder<'_> {
         self.call(replica, Request::Release);
     }
 
-    /// Acquires with the long lease.
-    fn acquire_long(&mut self, replica: &str, wait_ms: u64) {
+    fn acquire_with_long_lease(&mut self, replica: &str, wait_ms: u64) {
         self.call(replica, Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms, renew: false });
     }
 
     fn acquire_and_release(&mut self, replica: &str, wait_ms: u64) {
-        self.acquire_long(replica, wait_ms);
+        self.acquire_with_long_lease(replica, wait_ms);
         self.release(replica);
     }
 
@@ -530,7 +535,7 @@ impl ScriptBuilder<'_> {
 
 impl ScriptedFault {
     /// What the link holds back at the struck request.
-    pub(crate) fn holds(self) -> Direction {
+    pub(crate) fn held_direction(self) -> Direction {
         match self {
             ScriptedFault::Kill
             | ScriptedFault::SlowReply

@@ -6,7 +6,7 @@ use crate::judge::{Breach, FLOOD_RATE, LockOperation, LockSymptom};
 use crate::transcript::{FaultKind, InjectedFault, LinkState, StoreMessage, Transcript};
 
 /// How many faults a sentence names.
-const MAX_FAULTS: usize = 3;
+const MAX_NAMED_FAULTS: usize = 3;
 /// How long before a breach begins a fault is still named as its cause.
 const LOOK_BACK_US: u64 = 3_000_000;
 
@@ -15,14 +15,17 @@ impl Breach {
     pub fn sentence(&self, transcript: &Transcript) -> String {
         let mut faults: Vec<String> = self.faults(transcript).map(|injected| injected.describe(transcript)).collect();
         faults.dedup();
-        let faults = &faults[faults.len().saturating_sub(MAX_FAULTS)..];
+        let last_faults = &faults[faults.len().saturating_sub(MAX_NAMED_FAULTS)..];
+        let had_earlier_fault = transcript.injected_faults.iter().any(|injected| injected.at_us < self.at_us);
         let consequence = self.consequence();
-        let mut sentence = match faults {
-            [] if transcript.injected_faults.iter().any(|injected| injected.at_us < self.at_us) => consequence,
+        let mut sentence = match last_faults {
+            [] if had_earlier_fault => consequence,
             [] => format!("without any fault, {consequence}"),
-            _ => format!("{}, and {consequence}", faults.join(", ")),
+            _ => format!("{}, and {consequence}", last_faults.join(", ")),
         };
-        sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+        if let Some(first_letter) = sentence.get_mut(..1) {
+            first_letter.make_ascii_uppercase();
+        }
         match transcript.has_several_locks() {
             true => format!("{sentence} (`{}`, one of several names).", self.lock),
             false => format!("{sentence}."),
@@ -32,10 +35,10 @@ impl Breach {
     /// The faults that may have led to the breach.
     pub(crate) fn faults<'a>(&self, transcript: &'a Transcript) -> impl Iterator<Item = &'a InjectedFault> {
         // A client that does not recover may suffer from a fault of any age.
-        let is_lasting = self.symptom.promise() == Promise::Recovers;
+        let ignores_fault_age = self.symptom.promise() == Promise::Recovers;
         transcript.injected_faults.iter().filter(move |injected| {
             let is_involved = injected.replica.is_empty() || [&self.replica, &self.other].contains(&&injected.replica);
-            let finished_us = transcript.fault_times_of(&injected.replica).next_gap_us(injected.at_us, 0);
+            let finished_us = transcript.fault_times_of(&injected.replica).next_gap_start_us(injected.at_us, 0);
             // A delay is over when its message is through. What a failure leaves behind can last for a lease.
             let is_delay = matches!(
                 injected.kind,
@@ -44,7 +47,7 @@ impl Breach {
             let is_recent = if is_delay {
                 finished_us >= self.from_us
             } else {
-                is_lasting || finished_us + LOOK_BACK_US >= self.from_us
+                ignores_fault_age || finished_us + LOOK_BACK_US >= self.from_us
             };
             is_involved && is_recent && injected.at_us <= self.at_us
         })

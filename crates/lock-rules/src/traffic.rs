@@ -8,7 +8,7 @@ use domain::lock_request::{LockReader, LockRequest};
 use crate::transcript::{LockCall, StoreMessage, Transcript};
 
 /// The commands and options with which Redis ends a key by itself.
-const EXPIRIES: &[&str] = &[
+const EXPIRY_WORDS: &[&str] = &[
     "PX",
     "EX",
     "PXAT",
@@ -25,11 +25,11 @@ const EXPIRIES: &[&str] = &[
     "PSETEX",
 ];
 /// The commands with which Redis deletes a key.
-pub(crate) const DELETIONS: &[&str] = &["DEL", "UNLINK", "GETDEL", "DELEX", "DELIFEQ"];
+pub(crate) const DELETE_COMMANDS: &[&str] = &["DEL", "UNLINK", "GETDEL", "DELEX", "DELIFEQ"];
 /// The commands and options with which Redis changes a key only if it has a given value.
-pub(crate) const COMPARISONS: &[&str] = &["IFEQ", "IFDEQ", "DELIFEQ"];
+pub(crate) const COMPARE_WORDS: &[&str] = &["IFEQ", "IFDEQ", "DELIFEQ"];
 /// The commands and options with which Redis writes a key or a field only if it is missing.
-pub(crate) const IF_MISSING: &[&str] = &["NX", "FNX", "SETNX", "MSETNX", "HSETNX"];
+pub(crate) const IF_MISSING_WORDS: &[&str] = &["NX", "FNX", "SETNX", "MSETNX", "HSETNX"];
 /// Commands that neither read nor change a lock.
 const HOUSEKEEPING_COMMANDS: &[&str] = &[
     "AUTH",
@@ -54,7 +54,7 @@ const HOUSEKEEPING_COMMANDS: &[&str] = &[
 ];
 
 /// Requests to Redis and etcd that can wait for another client.
-const BLOCKING: &[&str] =
+const BLOCKING_COMMANDS: &[&str] =
     &["BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "XREAD", "Watch", "Lock"];
 
 /// The replies with which a store says that it has made a change, and that it has not.
@@ -62,20 +62,20 @@ const SUCCESS_REPLIES: &[&str] = &["OK", "1", "UPDATE 1", "DELETE 1", "INSERT 0 
 const REJECTION_REPLIES: &[&str] =
     &["(nil)", "0", "UPDATE 0", "DELETE 0", "INSERT 0 0", "failed", "deleted 0", "TTL 0", "no node", "session expired"];
 /// Commands that replace the value of a key.
-const OVERWRITES: &[&str] = &["SET", "SETEX", "PSETEX", "GETSET", "MSET", "MSETEX", "Put"];
+const OVERWRITE_COMMANDS: &[&str] = &["SET", "SETEX", "PSETEX", "GETSET", "MSET", "MSETEX", "Put"];
 
-fn is_among(word: &str, words: &[&str]) -> bool {
+fn is_one_of(word: &str, words: &[&str]) -> bool {
     words.iter().any(|other| other.eq_ignore_ascii_case(word))
 }
 
 impl StoreMessage {
-    pub fn is_one_of(&self, commands: &[&str]) -> bool {
-        is_among(self.command(), commands)
+    pub fn is_command(&self, commands: &[&str]) -> bool {
+        is_one_of(self.command(), commands)
     }
 
     /// Also looks into scripts and statements.
     pub fn has_word(&self, words: &[&str]) -> bool {
-        self.text.split(|letter: char| !letter.is_alphanumeric()).any(|word| is_among(word, words))
+        self.text.split(|letter: char| !letter.is_alphanumeric()).any(|word| is_one_of(word, words))
     }
 
     pub fn is_to_redis(&self) -> bool {
@@ -83,33 +83,33 @@ impl StoreMessage {
     }
 
     pub fn sets_expiry(&self) -> bool {
-        self.is_to_redis() && self.has_word(EXPIRIES)
+        self.is_to_redis() && self.has_word(EXPIRY_WORDS)
     }
 
     /// Whether the store may withhold its reply because the lock is taken.
     pub fn may_block(&self) -> bool {
-        self.to == Endpoint::Postgres || self.is_one_of(BLOCKING)
+        self.to == Endpoint::Postgres || self.is_command(BLOCKING_COMMANDS)
     }
 
-    pub fn misses_script(&self) -> bool {
+    pub fn got_noscript_reply(&self) -> bool {
         self.reply.as_ref().is_some_and(|(_, text)| text.starts_with("NOSCRIPT"))
     }
 
     /// Whether the request can change something, and the store has said yes to it.
     pub fn was_accepted(&self) -> bool {
         let can_write = self.is_blind_write()
-            || self.is_one_of(DELETIONS)
-            || self.is_one_of(EXPIRIES)
+            || self.is_command(DELETE_COMMANDS)
+            || self.is_command(EXPIRY_WORDS)
             || self.has_word(&[
                 "SET", "SETNX", "MSETNX", "HSETNX", "MSETEX", "HSETEX", "EVAL", "EVALSHA", "INSERT", "DELETE", "Txn",
             ]);
-        can_write && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, SUCCESS_REPLIES))
+        can_write && self.reply.as_ref().is_some_and(|(_, text)| is_one_of(text, SUCCESS_REPLIES))
     }
 
     /// Whether the store has confirmed a plain deletion. The reply to a script can mean anything.
     pub fn has_deleted(&self) -> bool {
-        (self.is_one_of(DELETIONS) || self.is_one_of(&["DELETE", "DeleteRange"]))
-            && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, SUCCESS_REPLIES))
+        (self.is_command(DELETE_COMMANDS) || self.is_command(&["DELETE", "DeleteRange"]))
+            && self.reply.as_ref().is_some_and(|(_, text)| is_one_of(text, SUCCESS_REPLIES))
     }
 
     /// What the request does to a key or an advisory lock and whether it has succeeded, if its whole shape is known.
@@ -120,13 +120,13 @@ impl StoreMessage {
     }
 
     pub fn was_rejected(&self) -> bool {
-        self.reply.as_ref().is_some_and(|(_, text)| is_among(text, REJECTION_REPLIES))
+        self.reply.as_ref().is_some_and(|(_, text)| is_one_of(text, REJECTION_REPLIES))
     }
 
     /// Whether the store has turned down this request of a release. A script for several keys may answer anything.
     pub fn is_refused_release(&self) -> bool {
-        let has_one_key = self.is_one_of(&["EVALSHA"]) && self.text.split(' ').nth(2) == Some("1");
-        let may_release = self.to == Endpoint::Postgres || has_one_key || self.has_word(DELETIONS);
+        let has_one_key = self.is_command(&["EVALSHA"]) && self.text.split(' ').nth(2) == Some("1");
+        let may_release = self.to == Endpoint::Postgres || has_one_key || self.has_word(DELETE_COMMANDS);
         self.outcome().map_or(may_release && self.was_rejected(), |(_, has_succeeded)| !has_succeeded)
     }
 
@@ -136,25 +136,25 @@ impl StoreMessage {
             Endpoint::Postgres => {
                 self.has_word(&["UPDATE", "DELETE"]) && !self.has_word(&["AND", "CONFLICT", "token", "owner"])
             }
-            _ if self.is_one_of(DELETIONS) => !self.has_word(COMPARISONS),
-            _ => self.overwrites() || self.is_one_of(&["EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"]),
+            _ if self.is_command(DELETE_COMMANDS) => !self.has_word(COMPARE_WORDS),
+            _ => self.overwrites() || self.is_command(&["EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"]),
         }
     }
 
     /// Whether the request puts its value into a key, whatever value that has.
     pub fn overwrites(&self) -> bool {
         self.to != Endpoint::Postgres
-            && self.is_one_of(OVERWRITES)
-            && !self.has_word(IF_MISSING)
-            && !self.has_word(COMPARISONS)
+            && self.is_command(OVERWRITE_COMMANDS)
+            && !self.has_word(IF_MISSING_WORDS)
+            && !self.has_word(COMPARE_WORDS)
     }
 
     pub fn is_housekeeping(&self) -> bool {
-        (self.is_one_of(HOUSEKEEPING_COMMANDS) && !self.text.contains("; ")) || self.misses_script()
+        (self.is_command(HOUSEKEEPING_COMMANDS) && !self.text.contains("; ")) || self.got_noscript_reply()
     }
 
     /// The words that stay when the request is repeated with another token or time. The second names a key or a script.
-    pub fn without_values(&self) -> Vec<&str> {
+    pub fn request_pattern(&self) -> Vec<&str> {
         let stays = |(index, word): &(usize, &str)| *index < 2 || !word.bytes().any(|byte| byte.is_ascii_digit());
         self.text.split(' ').enumerate().filter(stays).map(|(_, word)| word).collect()
     }
@@ -163,24 +163,26 @@ impl StoreMessage {
 impl Transcript {
     /// The last request for the lock that an acquire sent again after it had the reply. So that try had failed.
     pub(crate) fn last_failed_try<'a>(&'a self, call: &'a LockCall) -> Option<&'a StoreMessage> {
-        let mut later = BTreeMap::new();
-        let mut tries =
-            self.messages_of(call).filter(|one| self.mentions_lock(one, &call.lock) && !one.is_housekeeping());
-        tries.rfind(|one| {
-            later.insert((one.to, one.without_values()), one.at_us).is_some_and(|at_us| one.replied_us() <= at_us)
+        let mut next_sent_us_by_request = BTreeMap::new();
+        let mut tries = self
+            .messages_of(call)
+            .filter(|message| self.mentions_lock(message, &call.lock) && !message.is_housekeeping());
+        tries.rfind(|message| {
+            let repeated_us = next_sent_us_by_request.insert((message.to, message.request_pattern()), message.at_us);
+            repeated_us.is_some_and(|at_us| message.replied_us() <= at_us)
         })
     }
 
     /// From when a call was at work on its lock. The first call of a process may have to load its library and connect.
     pub(crate) fn began_us(&self, call: &LockCall) -> u64 {
         let is_first = self.process_of(call).calls.first().is_some_and(|index| self.calls[*index].seq == call.seq);
-        let request = self.messages_of(call).find(|one| is_first && self.mentions_lock(one, &call.lock));
-        request.map_or(call.sent_us, |one| one.at_us)
+        let request = self.messages_of(call).find(|message| is_first && self.mentions_lock(message, &call.lock));
+        request.map_or(call.sent_us, |message| message.at_us)
     }
 
     /// Whether the request names `lock`, or keeps alive the lease of etcd in which it may live.
-    pub(crate) fn concerns(&self, message: &StoreMessage, lock: &str) -> bool {
-        self.mentions_lock(message, lock) || message.is_one_of(&["LeaseKeepAlive"])
+    pub(crate) fn concerns_lock(&self, message: &StoreMessage, lock: &str) -> bool {
+        self.mentions_lock(message, lock) || message.is_command(&["LeaseKeepAlive"])
     }
 
     pub(crate) fn has_reached_store(&self, call: &LockCall) -> bool {

@@ -18,7 +18,7 @@ pub(crate) const NEVER: u64 = 1 << 62;
 /// A run is too slow for the rules' margins if a process had to wait this long for the CPU.
 pub(crate) const MAX_LAG_US: u64 = 300_000;
 /// How long a new process may need to load its library and send its first request.
-const START_US: u64 = 2_000_000;
+const MAX_STARTUP_US: u64 = 2_000_000;
 
 #[derive(Debug, Default)]
 pub struct Transcript {
@@ -201,8 +201,8 @@ impl Transcript {
         let first_calls = self.processes.iter().filter_map(|process| Some(&self.calls[*process.calls.first()?]));
         first_calls.filter(|call| {
             let first_us = self.messages_of(call).next().map_or(0, |message| message.at_us);
-            first_us > call.sent_us + START_US
-                && !self.fault_times_of(&call.replica).overlaps(call.sent_us, call.sent_us + START_US)
+            first_us > call.sent_us + MAX_STARTUP_US
+                && !self.fault_times_of(&call.replica).overlaps(call.sent_us, call.sent_us + MAX_STARTUP_US)
         })
     }
 
@@ -272,8 +272,8 @@ impl Transcript {
 
     /// Whether the request mentions `lock`, and not just a longer name that contains it.
     pub(crate) fn mentions_lock(&self, message: &StoreMessage, lock: &str) -> bool {
-        let mut longer = self.locks.iter().filter(|other| other.len() > lock.len() && other.contains(lock));
-        message.text.contains(lock) && !longer.any(|other| message.text.contains(other))
+        let mut longer_names = self.locks.iter().filter(|other| other.len() > lock.len() && other.contains(lock));
+        message.text.contains(lock) && !longer_names.any(|other| message.text.contains(other))
     }
 
     /// Whether the request clearly belongs to another lock than `lock`.
@@ -300,7 +300,7 @@ impl LockCall {
         self.answer.as_ref().map_or(NEVER, |answer| answer.at_us)
     }
 
-    pub fn success(&self) -> Option<bool> {
+    pub fn reported_success(&self) -> Option<bool> {
         self.answer.as_ref()?.reply.success
     }
 

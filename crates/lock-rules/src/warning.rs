@@ -9,11 +9,12 @@ use crate::acquisition::{self, LockAcquisition};
 use crate::transcript::{FaultKind, OutputLine, Transcript};
 
 /// How many lines of a traceback are shown.
-const MAX_LINES: usize = 8;
-const PYTHON_HEADER: &str = "Traceback (most recent call last)";
+const MAX_SHOWN_LINES: usize = 8;
+const PYTHON_TRACEBACK_HEADER: &str = "Traceback (most recent call last)";
 /// What Python prints between an error and the one that it has led to.
-const PYTHON_LINKS: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
-const JAVA_CAUSE: &str = "Caused by: ";
+const PYTHON_CHAIN_MARKERS: [&str; 2] =
+    ["During handling of the above exception", "The above exception was the direct cause"];
+const JAVA_CAUSE_PREFIX: &str = "Caused by: ";
 
 /// Warnings with the same topic are reported once.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,19 +46,19 @@ impl WarningTopic {
 }
 
 pub fn all(transcript: &Transcript) -> Vec<LockWarning> {
-    let mut warnings = Vec::from_iter(silent_minority(transcript));
+    let mut warnings = Vec::from_iter(silent_minority_warning(transcript));
     let replicas: BTreeSet<&String> = transcript.output.iter().map(|line| &line.replica).collect();
     for replica in replicas {
         // After the last step, the stores may stop before the adapters do.
-        let is_ours =
+        let is_replicas_output =
             |line: &&OutputLine| line.replica == *replica && line.at_us <= transcript.end_us && !line.text.is_empty();
-        let lines: Vec<&OutputLine> = transcript.output.iter().filter(is_ours).collect();
+        let lines: Vec<&OutputLine> = transcript.output.iter().filter(is_replicas_output).collect();
         // Every language indents the frames of a traceback.
         let blocks: Vec<&[&OutputLine]> =
             lines.chunk_by(|_, next| next.text.starts_with(char::is_whitespace)).collect();
         for (index, block) in blocks.iter().enumerate() {
             if !is_cause_of_another(&blocks[index..]) {
-                warnings.extend(traceback(block, blocks.get(index + 1).map(|next| next[0])));
+                warnings.extend(traceback_warning(block, blocks.get(index + 1).map(|next| next[0])));
             }
         }
     }
@@ -66,20 +67,21 @@ pub fn all(transcript: &Transcript) -> Vec<LockWarning> {
 
 /// Whether the first block belongs to a chain of errors, of which only the outermost gets a warning.
 fn is_cause_of_another(blocks: &[&[&OutputLine]]) -> bool {
-    let begins = |index: usize, text: &str| blocks.get(index).is_some_and(|block| block[0].text.starts_with(text));
-    begins(0, JAVA_CAUSE) || PYTHON_LINKS.iter().any(|link| begins(2, link))
+    let block_starts_with =
+        |index: usize, text: &str| blocks.get(index).is_some_and(|block| block[0].text.starts_with(text));
+    block_starts_with(0, JAVA_CAUSE_PREFIX) || PYTHON_CHAIN_MARKERS.iter().any(|marker| block_starts_with(2, marker))
 }
 
 /// `block` is a line with the indented ones below it. Python names the error only in the `next` line.
-fn traceback(block: &[&OutputLine], next: Option<&OutputLine>) -> Option<LockWarning> {
+fn traceback_warning(block: &[&OutputLine], next: Option<&OutputLine>) -> Option<LockWarning> {
     let first = block[0];
     let mut lines: Vec<String> = block.iter().map(|line| line.text.clone()).collect();
-    let error = if lines.iter().any(|line| line.contains(PYTHON_HEADER)) {
+    let error = if lines.iter().any(|line| line.contains(PYTHON_TRACEBACK_HEADER)) {
         lines.extend(next.map(|line| line.text.clone()));
-        lines.drain(..lines.len().saturating_sub(MAX_LINES));
+        lines.drain(..lines.len().saturating_sub(MAX_SHOWN_LINES));
         next.unwrap_or(first)
     } else if lines.iter().any(|line| is_part_of_stack(line)) {
-        lines.truncate(MAX_LINES);
+        lines.truncate(MAX_SHOWN_LINES);
         first
     } else {
         return None;
@@ -109,8 +111,9 @@ fn is_part_of_stack(line: &str) -> bool {
     }
 }
 
-/// One refusal may be bad luck. An acquire that is stuck for two leases leaves no room for a second one, and counts alone.
-fn silent_minority(transcript: &Transcript) -> Option<LockWarning> {
+/// Warns if a free lock was not granted while a minority of the Redis nodes was cut off. One refusal may be bad luck.
+/// An acquire that is stuck for two leases leaves no room for a second one, and counts alone.
+fn silent_minority_warning(transcript: &Transcript) -> Option<LockWarning> {
     if !transcript.stores.contains(&Endpoint::Redis(2)) {
         return None;
     }
@@ -145,7 +148,7 @@ fn silent_minority(transcript: &Transcript) -> Option<LockWarning> {
             first.replica(),
             first.lease_us / 1000
         ),
-        lines: failed.iter().take(MAX_LINES).map(line).collect(),
+        lines: failed.iter().take(MAX_SHOWN_LINES).map(line).collect(),
         seq: first.acquire.seq,
     })
 }

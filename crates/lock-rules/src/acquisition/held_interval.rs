@@ -55,7 +55,7 @@ impl CompetingAcquires {
         // A request that a fault holds back can still reach the store after its call has finished.
         let end_us = |acquisition: &LockAcquisition| {
             let finished_us = acquisition.transcript.finished_us(acquisition.acquire);
-            acquisition.fault_times().next_gap_us(finished_us, 0)
+            acquisition.fault_times().next_gap_start_us(finished_us, 0)
         };
         let mut acquisitions = acquisitions.to_vec();
         acquisitions.sort_by_cached_key(|acquisition| end_us(acquisition));
@@ -83,7 +83,7 @@ impl<'a> LockAcquisition<'a> {
     pub fn held_intervals(&'a self, competitors: &CompetingAcquires) -> impl Iterator<Item = HeldInterval<'a>> {
         let limits = IntervalLimits::of(self);
         let calls = [self.acquire].into_iter().chain(self.renewals());
-        let successes = calls.filter(|call| self.grant().is_some() && call.success() == Some(true));
+        let successes = calls.filter(|call| self.grant().is_some() && call.reported_success() == Some(true));
         successes.filter_map(move |call| {
             let answer = call.answer.as_ref()?;
             let start_us = if call.is_acquire() { self.start_us() } else { call.sent_us };
@@ -110,7 +110,7 @@ impl<'a> LockAcquisition<'a> {
             let failed_try_us = failed_try_us?;
             requests.find(|request| request.at_us >= failed_try_us)?
         };
-        (self.lasts_without_calls() && !self.had_fault_before_grant(request.at_us)).then_some(request.at_us)
+        (self.is_kept_alive_automatically() && !self.had_fault_before_grant(request.at_us)).then_some(request.at_us)
     }
 
     /// Without a fault, the successful try began shortly before the acquire's last request, or else with an earlier
@@ -139,32 +139,32 @@ struct IntervalLimits<'a> {
     /// When the last renewal or release was sent that found the lock still held. Nobody had taken it over before.
     last_confirmed_us: u64,
     /// When the renewals were sent that ended with an error. Each of them may have lost the lock.
-    failed_renewals_us: Vec<u64>,
+    failed_renewals_sent_us: Vec<u64>,
 }
 
 impl<'a> IntervalLimits<'a> {
     fn of(acquisition: &'a LockAcquisition<'a>) -> IntervalLimits<'a> {
-        let confirmations = acquisition.ownership_checks().filter(|call| call.success() == Some(true));
+        let confirmations = acquisition.ownership_checks().filter(|call| call.reported_success() == Some(true));
         let failed_renewals = acquisition.renewals().filter(|call| call.is_error());
         IntervalLimits {
             acquisition,
             lease_us: acquisition.leases_us().min().unwrap_or_default(),
             relied_until_us: acquisition.relied_until_us(),
             last_confirmed_us: confirmations.last().map_or(0, |call| call.sent_us),
-            failed_renewals_us: failed_renewals.map(|call| call.sent_us).collect(),
+            failed_renewals_sent_us: failed_renewals.map(|call| call.sent_us).collect(),
         }
     }
 
     /// The first moment at which anything can have ended the interval of `call`.
     fn until_us(&self, call: &LockCall, start_us: u64, competitors: &CompetingAcquires) -> u64 {
-        let expiry_us = if self.acquisition.lasts_without_calls() {
+        let expiry_us = if self.acquisition.is_kept_alive_automatically() {
             self.session_end_us(call, start_us)
         } else {
             self.lease_end_us(call, start_us)
         };
         let takeover_us = competitors.earliest_takeover_us(self.acquisition, start_us).max(self.last_confirmed_us);
-        let earlier_failures = self.failed_renewals_us.partition_point(|at_us| *at_us < call.end_us());
-        let next_failure_us = self.failed_renewals_us.get(earlier_failures).copied().unwrap_or(NEVER);
+        let earlier_failures = self.failed_renewals_sent_us.partition_point(|at_us| *at_us < call.end_us());
+        let next_failure_us = self.failed_renewals_sent_us.get(earlier_failures).copied().unwrap_or(NEVER);
         expiry_us.min(takeover_us).min(next_failure_us).min(self.relied_until_us).max(start_us)
     }
 
@@ -205,7 +205,8 @@ impl<'a> IntervalLimits<'a> {
         // A renewal that did not get through may answer "held" only because the old lease has time left.
         let may_have_failed = process.error_replies.overlaps(start_us, answered_us)
             || process.resets.overlaps(start_us, answered_us)
-            || (self.acquisition.was_ever_reset(answered_us) && !self.acquisition.transcript.has_reached_store(call));
+            || (self.acquisition.had_connection_reset_by(answered_us)
+                && !self.acquisition.transcript.has_reached_store(call));
         let gained_us = if may_have_failed && !call.is_acquire() { 0 } else { guaranteed_us(self.lease_us) };
         self.reported_deadline_us(call).unwrap_or(start_us + gained_us).min(process.resets.next_us(answered_us))
     }

@@ -16,11 +16,12 @@ use domain::lock_request::{LockKind, Operation};
 
 use super::LockAdvice;
 use crate::judge::{Breach, LockOperation, LockSymptom, SETTLE_US};
-use crate::traffic::{COMPARISONS, IF_MISSING};
+use crate::traffic::{COMPARE_WORDS, IF_MISSING_WORDS};
 use crate::transcript::{FaultKind, LinkState, LockCall, MAX_LAG_US, StoreMessage, Transcript, micros};
 
-const SUBSCRIPTIONS: &[&str] = &["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "LISTEN", "Watch"];
+const SUBSCRIBE_COMMANDS: &[&str] = &["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "LISTEN", "Watch"];
 
+/// A breach, together with the call and the store requests that are to blame for it.
 pub(super) struct BreachContext<'a> {
     pub breach: &'a Breach,
     transcript: &'a Transcript,
@@ -41,21 +42,27 @@ impl<'a> BreachContext<'a> {
             None => {
                 let messages = transcript.messages_between(breach.from_us, breach.at_us).iter();
                 messages
-                    .filter(|one| one.replica == breach.replica && (one.call.is_none() || one.seq == breach.blamed_seq))
+                    .filter(|message| {
+                        message.replica == breach.replica
+                            && (message.call.is_none() || message.seq == breach.blamed_seq)
+                    })
                     .collect()
             }
         };
-        let node = requests.last().map(|message| message.to);
-        requests.retain(|one| {
-            Some(one.to) == node && !one.is_housekeeping() && !transcript.is_for_other_lock(one, &breach.lock)
+        let last_node = requests.last().map(|message| message.to);
+        requests.retain(|message| {
+            Some(message.to) == last_node
+                && !message.is_housekeeping()
+                && !transcript.is_for_other_lock(message, &breach.lock)
         });
         BreachContext { breach, transcript, call, requests }
     }
 
-    pub fn requests_of_call(&self) -> usize {
+    pub fn blamed_call_request_count(&self) -> usize {
         if self.call.is_some() { self.requests.len() } else { 0 }
     }
 
+    /// The advice of the first rule whose symptom matches and whose evidence is in the log.
     pub fn advice(&self) -> Option<LockAdvice> {
         use LockSymptom::*;
         let advice = match self.breach.symptom {
@@ -68,14 +75,14 @@ impl<'a> BreachContext<'a> {
             FreesOthersLock | OverwritesOthersLock if self.writes_blindly() => {
                 LockAdvice::CompareToken(self.breach.operation)
             }
-            RenewsLostLock | SilentLoss | SilentDuringFault => self.for_hidden_loss()?,
+            RenewsLostLock | SilentLoss | SilentDuringFault => self.advice_for_hidden_loss()?,
             // The judge has seen the failed request, and the one that gave the lock away.
             FailedRenewalFreesLock => LockAdvice::KeepLockOnFailure,
             LateDeadline if self.deadline_counts_from(self.call?.end_us()) => LockAdvice::CountFromRequest,
             ExpiredOnArrival if self.requests.len() > 1 && self.deadline_counts_from(self.call?.sent_us) => {
                 LockAdvice::CountFromLastTry
             }
-            ReleasesLostLock if self.on_lock().last()?.was_rejected() => LockAdvice::PassOnRefusedRelease,
+            ReleasesLostLock if self.requests_for_lock().last()?.was_rejected() => LockAdvice::PassOnRefusedRelease,
             // The judge has seen both requests.
             ReportsOwnReleaseAsLoss => LockAdvice::DistrustRepeatedRelease,
             DoesNotExpire if self.leaves_key_without_expiry() => LockAdvice::SetExpiryAtOnce,
@@ -84,18 +91,20 @@ impl<'a> BreachContext<'a> {
             DoesNotExpire if self.outlives_session() => LockAdvice::TieToSession,
             NotReleased if self.had_fault(FaultKind::Cancel) && self.sent_nothing() => LockAdvice::KeepTokenForRetry,
             NotReleased if self.ends_with_error_reply() => LockAdvice::PassOnReleaseError,
-            NotReleased | DoesNotExpire | ReportsHeldLockAsLost if self.stray_unlock().is_some() => {
+            NotReleased | DoesNotExpire | ReportsHeldLockAsLost if self.unlock_on_other_connection().is_some() => {
                 LockAdvice::UnlockOnSameConnection
             }
             NotReleased | ReportsHeldLockAsLost if self.refused_release().is_some() && self.outlasts_release() => {
                 LockAdvice::ReleaseWithOwnToken
             }
-            NotReleased if self.is_faultless() && self.sent_nothing() && self.has_lease() => LockAdvice::SendRelease,
+            NotReleased if self.had_no_fault_before_breach() && self.sent_nothing() && self.has_lease() => {
+                LockAdvice::SendRelease
+            }
             KeptAfterFailure if self.call?.is_error() && self.renews_after_call() => LockAdvice::StopRenewalsOnError,
             KeptAfterFailure if self.ran_out_of_time() && self.renews_after_call() => LockAdvice::ReleaseLateGrant,
             SendsAfterRelease if self.renews_after_call() => LockAdvice::StopRenewalsFirst,
             ReportsLossAfterRelease if self.renewal_crossed_call() => LockAdvice::IgnoreCrossingRenewal,
-            MissesWakeUp => self.for_missed_notice()?,
+            MissesWakeUp => self.advice_for_missed_notice()?,
             ExceedsWaitLimit if self.tries_after_limit() => LockAdvice::CheckLimit,
             GivesUpEarly if !self.call?.is_error() && !self.requests.is_empty() => LockAdvice::KeepTrying,
             // Without a lease, the open transaction may be the lock itself.
@@ -108,17 +117,20 @@ impl<'a> BreachContext<'a> {
     }
 
     /// Those of the requests that are for the lock itself, and not for some other key of the library.
-    pub fn on_lock(&self) -> impl Iterator<Item = &'a StoreMessage> {
-        self.requests.iter().copied().filter(|one| self.transcript.concerns(one, &self.breach.lock))
+    pub fn requests_for_lock(&self) -> impl Iterator<Item = &'a StoreMessage> {
+        self.requests.iter().copied().filter(|message| self.transcript.concerns_lock(message, &self.breach.lock))
     }
 
     /// All that the replica sent up to the breach.
-    fn traffic(&self) -> impl DoubleEndedIterator<Item = &'a StoreMessage> {
-        self.transcript.messages_between(0, self.breach.at_us).iter().filter(|one| one.replica == self.breach.replica)
+    fn requests_before_breach(&self) -> impl DoubleEndedIterator<Item = &'a StoreMessage> {
+        self.transcript
+            .messages_between(0, self.breach.at_us)
+            .iter()
+            .filter(|message| message.replica == self.breach.replica)
     }
 
     /// The calls for this lock that were answered in the breach's time.
-    fn calls(&self) -> impl Iterator<Item = &'a LockCall> {
+    fn calls_during_breach(&self) -> impl Iterator<Item = &'a LockCall> {
         let Breach { lock, from_us, at_us, .. } = self.breach;
         self.transcript
             .calls
@@ -126,8 +138,10 @@ impl<'a> BreachContext<'a> {
             .filter(move |call| call.lock == *lock && (*from_us..=*at_us).contains(&call.end_us()))
     }
 
-    fn grant_of_other(&self) -> Option<&'a LockCall> {
-        self.calls().find(|call| call.is_acquire() && call.replica == self.breach.other && call.success() == Some(true))
+    fn grant_to_other_replica(&self) -> Option<&'a LockCall> {
+        self.calls_during_breach().find(|call| {
+            call.is_acquire() && call.replica == self.breach.other && call.reported_success() == Some(true)
+        })
     }
 
     fn had_fault(&self, kind: FaultKind) -> bool {
@@ -148,29 +162,38 @@ impl<'a> BreachContext<'a> {
         }
     }
 
+    /// Whether the operation changed the lock without checking who holds it, and without `WATCH` or `FOR UPDATE`.
     fn writes_blindly(&self) -> bool {
-        let is_guard =
-            |one: &&StoreMessage| one.is_one_of(&["WATCH"]) || one.text.to_lowercase().contains("for update");
-        self.on_lock().any(|one| one.is_blind_write() && !one.was_rejected()) && !self.requests.iter().any(is_guard)
+        let is_guard = |message: &&StoreMessage| {
+            message.is_command(&["WATCH"]) || message.text.to_lowercase().contains("for update")
+        };
+        self.requests_for_lock().any(|message| message.is_blind_write() && !message.was_rejected())
+            && !self.requests.iter().any(is_guard)
     }
 
     fn has_condition(&self) -> bool {
-        self.on_lock().any(|one| {
-            one.has_word(IF_MISSING) || one.has_word(COMPARISONS) || one.has_word(&["EVAL", "EVALSHA", "Txn"])
+        self.requests_for_lock().any(|message| {
+            message.has_word(IF_MISSING_WORDS)
+                || message.has_word(COMPARE_WORDS)
+                || message.has_word(&["EVAL", "EVALSHA", "Txn"])
         })
     }
 
     /// Whether a call said yes with the support of some nodes, but not of most.
     fn relies_on_minority(&self) -> bool {
         let nodes = &self.transcript.stores;
-        let agrees = |call: &LockCall, node: Endpoint| {
-            let last = self.transcript.messages_of(call).rfind(|one| one.to == node && !one.is_housekeeping());
-            last.is_some_and(|one| one.was_accepted() && one.replied_us() <= call.end_us())
+        let has_node_agreed = |call: &LockCall, node: Endpoint| {
+            let last =
+                self.transcript.messages_of(call).rfind(|message| message.to == node && !message.is_housekeeping());
+            last.is_some_and(|message| message.was_accepted() && message.replied_us() <= call.end_us())
         };
-        let mut granted = self
-            .calls()
-            .filter(|call| call.success() == Some(true) && LockOperation::of(call) != LockOperation::Release);
-        granted.any(|call| (1..=nodes.len() / 2).contains(&nodes.iter().filter(|node| agrees(call, **node)).count()))
+        let mut successful_calls = self
+            .calls_during_breach()
+            .filter(|call| call.reported_success() == Some(true) && LockOperation::of(call) != LockOperation::Release);
+        successful_calls.any(|call| {
+            let agreeing_nodes = nodes.iter().filter(|node| has_node_agreed(call, **node)).count();
+            (1..=nodes.len() / 2).contains(&agreeing_nodes)
+        })
     }
 
     fn has_lease(&self) -> bool {
@@ -178,7 +201,7 @@ impl<'a> BreachContext<'a> {
         !answers.any(|answer| answer.reply.never_expires)
     }
 
-    fn is_faultless(&self) -> bool {
+    fn had_no_fault_before_breach(&self) -> bool {
         self.transcript.injected_faults.iter().all(|injected| injected.at_us > self.breach.at_us)
     }
 
@@ -187,26 +210,29 @@ impl<'a> BreachContext<'a> {
         let Some(release) = self.call.filter(|call| call.request == Request::Release) else { return false };
         let mut later =
             self.transcript.calls.iter().filter(|call| call.end_us() > release.end_us() && call.lock == release.lock);
-        let is_refused = later.find(|call| call.is_acquire()).is_some_and(|call| call.success() == Some(false));
-        self.is_faultless() && (self.breach.symptom == LockSymptom::NotReleased || is_refused)
+        let is_refused =
+            later.find(|call| call.is_acquire()).is_some_and(|call| call.reported_success() == Some(false));
+        self.had_no_fault_before_breach() && (self.breach.symptom == LockSymptom::NotReleased || is_refused)
     }
 
     /// The last request of the release, if the store turned it down and accepted no other.
     pub fn refused_release(&self) -> Option<&'a StoreMessage> {
         let last = *self.requests.last()?;
-        (last.is_refused_release() && !self.requests.iter().any(|one| one.was_accepted())).then_some(last)
+        (last.is_refused_release() && !self.requests.iter().any(|message| message.was_accepted())).then_some(last)
     }
 
     /// The replica's refused unlock of an advisory lock that it was granted on another connection, which is still open.
-    pub fn stray_unlock(&self) -> Option<&'a StoreMessage> {
-        let advisory = |message: &StoreMessage, operation, has_succeeded| {
+    pub fn unlock_on_other_connection(&self) -> Option<&'a StoreMessage> {
+        let advisory_lock_name = |message: &StoreMessage, operation, has_succeeded| {
             let (lock, outcome) = message.outcome()?;
             (lock.kind == LockKind::Advisory && lock.operation == operation && outcome == has_succeeded)
                 .then_some(lock.name)
         };
-        let mut earlier = self.traffic().rev();
-        let (unlock, name) = earlier.find_map(|one| Some((one, advisory(one, Operation::Release, false)?)))?;
-        let grant = earlier.find(|one| advisory(one, Operation::Take, true).as_ref() == Some(&name))?;
+        let mut earlier = self.requests_before_breach().rev();
+        let (unlock, name) =
+            earlier.find_map(|message| Some((message, advisory_lock_name(message, Operation::Release, false)?)))?;
+        let grant =
+            earlier.find(|message| advisory_lock_name(message, Operation::Take, true).as_ref() == Some(&name))?;
         let is_of_breach = unlock.at_us >= self.breach.from_us && !self.had_fault(FaultKind::Reset);
         (is_of_breach && grant.connection != unlock.connection).then_some(unlock)
     }
@@ -214,30 +240,31 @@ impl<'a> BreachContext<'a> {
     /// Only a session of Postgres ends with its connection.
     fn has_lost_session(&self) -> bool {
         !self.has_lease()
-            && self.requests.iter().any(|one| one.to == Endpoint::Postgres)
+            && self.requests.iter().any(|message| message.to == Endpoint::Postgres)
             && self.had_fault(FaultKind::Reset)
     }
 
     /// Whether the first holder's grant repeats, word for word, a request whose reply was lost.
     fn repeats_lost_request(&self) -> bool {
         let transcript = self.transcript;
-        let Some(grant) = self.grant_of_other() else { return false };
-        let struck =
+        let Some(grant) = self.grant_to_other_replica() else { return false };
+        let struck_requests =
             self.breach.faults(transcript).filter_map(|injected| Some(&transcript.messages[injected.message?]));
-        let mut lost =
-            struck.filter(|one| one.replica == grant.replica && one.at_us < grant.sent_us && one.reply.is_none());
-        lost.any(|lost| transcript.messages_of(grant).any(|one| one.text == lost.text))
+        let mut lost = struck_requests.filter(|message| {
+            message.replica == grant.replica && message.at_us < grant.sent_us && message.reply.is_none()
+        });
+        lost.any(|lost| transcript.messages_of(grant).any(|message| message.text == lost.text))
     }
 
     /// Goes by what the store told the renewals after the other replica had got the lock.
-    fn for_hidden_loss(&self) -> Option<LockAdvice> {
+    fn advice_for_hidden_loss(&self) -> Option<LockAdvice> {
         let Breach { replica, at_us, .. } = self.breach;
-        let lost_us = self.grant_of_other()?.end_us();
+        let lost_us = self.grant_to_other_replica()?.end_us();
         let answered: Vec<&StoreMessage> =
-            self.on_lock().filter(|one| (lost_us..=*at_us).contains(&one.replied_us())).collect();
+            self.requests_for_lock().filter(|message| (lost_us..=*at_us).contains(&message.replied_us())).collect();
         // One node of several does not speak for the lock.
         let has_one_node = self.transcript.stores.len() == 1;
-        match answered.iter().rfind(|one| one.was_accepted() || one.was_rejected()) {
+        match answered.iter().rfind(|message| message.was_accepted() || message.was_rejected()) {
             Some(last) if last.was_accepted() && last.is_blind_write() && self.writes_blindly() => {
                 Some(LockAdvice::CompareToken(LockOperation::Renew))
             }
@@ -263,24 +290,28 @@ impl<'a> BreachContext<'a> {
     }
 
     fn leaves_key_without_expiry(&self) -> bool {
-        let is_bare = |one: &StoreMessage| one.is_to_redis() && one.is_one_of(&["SET", "SETNX"]) && !one.sets_expiry();
-        self.on_lock().any(is_bare) && !self.on_lock().any(|one| one.sets_expiry() && one.was_accepted())
+        let sets_key_without_expiry = |message: &StoreMessage| {
+            message.is_to_redis() && message.is_command(&["SET", "SETNX"]) && !message.sets_expiry()
+        };
+        self.requests_for_lock().any(sets_key_without_expiry)
+            && !self.requests_for_lock().any(|message| message.sets_expiry() && message.was_accepted())
     }
 
     fn passes_lease_as_seconds(&self) -> bool {
         let Some(lease_ms) = self.lease_ms() else { return false };
-        self.on_lock()
-            .any(|one| one.has_word(&["EX", "EXPIRE", "HEXPIRE", "SETEX"]) && one.has_word(&[&lease_ms.to_string()]))
+        self.requests_for_lock().any(|message| {
+            message.has_word(&["EX", "EXPIRE", "HEXPIRE", "SETEX"]) && message.has_word(&[&lease_ms.to_string()])
+        })
     }
 
     fn renewal_reads_expiry(&self) -> bool {
         self.breach.operation == LockOperation::Renew
-            && self.on_lock().any(|one| self.source_of(one).has_word(&["PTTL", "TTL"]))
+            && self.requests_for_lock().any(|message| self.script_source_of(message).has_word(&["PTTL", "TTL"]))
     }
 
     /// The request that has loaded the script which `request` runs by its hash, or else `request` itself.
-    fn source_of(&self, request: &'a StoreMessage) -> &'a StoreMessage {
-        let mut loads = self.transcript.messages.iter().filter(|one| one.is_one_of(&["SCRIPT"]));
+    fn script_source_of(&self, request: &'a StoreMessage) -> &'a StoreMessage {
+        let mut loads = self.transcript.messages.iter().filter(|message| message.is_command(&["SCRIPT"]));
         let hash = request.text.split(' ').nth(1);
         loads.find(|load| load.reply.as_ref().is_some_and(|(_, reply)| Some(reply.as_str()) == hash)).unwrap_or(request)
     }
@@ -288,7 +319,7 @@ impl<'a> BreachContext<'a> {
     fn outlives_session(&self) -> bool {
         self.had_fault(FaultKind::Kill)
             && self.transcript.has_sessions()
-            && self.requests.iter().any(|one| one.is_one_of(&["create", "Put", "Txn"]))
+            && self.requests.iter().any(|message| message.is_command(&["create", "Put", "Txn"]))
     }
 
     fn ends_with_error_reply(&self) -> bool {
@@ -299,35 +330,41 @@ impl<'a> BreachContext<'a> {
     /// Whether the library, well after the call, set an expiry or repeated what it had sent by itself before.
     fn renews_after_call(&self) -> bool {
         let Some(call) = self.call else { return false };
-        let own =
-            || self.traffic().filter(|one| one.call.is_none() && self.transcript.concerns(one, &self.breach.lock));
-        let Some(last) = own().next_back() else { return false };
+        let background_requests = || {
+            self.requests_before_breach()
+                .filter(|message| message.call.is_none() && self.transcript.concerns_lock(message, &self.breach.lock))
+        };
+        let Some(last) = background_requests().next_back() else { return false };
         if last.at_us < call.end_us() + SETTLE_US {
             return false;
         }
-        self.source_of(last).sets_expiry()
-            || last.is_one_of(&["LeaseKeepAlive"])
-            || own().any(|one| one.at_us < call.sent_us && one.without_values() == last.without_values())
+        self.script_source_of(last).sets_expiry()
+            || last.is_command(&["LeaseKeepAlive"])
+            || background_requests()
+                .any(|message| message.at_us < call.sent_us && message.request_pattern() == last.request_pattern())
     }
 
     fn renewal_crossed_call(&self) -> bool {
         let Some(call) = self.call else { return false };
-        let mut own = self.traffic().filter(|one| one.call.is_none() && self.transcript.concerns(one, &call.lock));
-        own.any(|one| (call.sent_us..=self.breach.at_us).contains(&one.replied_us()))
+        let mut background_requests = self
+            .requests_before_breach()
+            .filter(|message| message.call.is_none() && self.transcript.concerns_lock(message, &call.lock));
+        background_requests.any(|message| (call.sent_us..=self.breach.at_us).contains(&message.replied_us()))
     }
 
-    fn for_missed_notice(&self) -> Option<LockAdvice> {
+    fn advice_for_missed_notice(&self) -> Option<LockAdvice> {
         let wait = self.call?;
-        let subscription = self.traffic().rfind(|one| one.is_one_of(SUBSCRIPTIONS))?;
+        let subscription = self.requests_before_breach().rfind(|message| message.is_command(SUBSCRIBE_COMMANDS))?;
         if self.transcript.process_of(wait).resets.overlaps(subscription.at_us, wait.end_us()) {
             return Some(LockAdvice::SubscribeAgain);
         }
-        let Some(release) = self.calls().filter(|call| call.request == Request::Release).last() else {
+        let Some(release) = self.calls_during_breach().filter(|call| call.request == Request::Release).last() else {
             // etcd announces an expiry as it does a release.
             return if self.transcript.has_sessions() { None } else { Some(LockAdvice::LookAfterExpiry) };
         };
-        let mut held = self.transcript.messages_of(wait).filter(|one| one.held.is_some() && one.reply.is_some());
-        if held.any(|one| one.at_us < release.end_us() && one.replied_us() > release.sent_us) {
+        let mut held =
+            self.transcript.messages_of(wait).filter(|message| message.held.is_some() && message.reply.is_some());
+        if held.any(|message| message.at_us < release.end_us() && message.replied_us() > release.sent_us) {
             return Some(LockAdvice::ListenBeforeLooking);
         }
         None
@@ -337,8 +374,9 @@ impl<'a> BreachContext<'a> {
     fn ran_out_of_time(&self) -> bool {
         let Some(call) = self.call else { return false };
         let limit_us = call.sent_us + call.wait_us();
-        let has_late_reply = self.requests.iter().any(|one| one.reply.is_some() && one.replied_us() > limit_us);
-        call.wait_us() > 0 && call.success() == Some(false) && has_late_reply
+        let has_late_reply =
+            self.requests.iter().any(|message| message.reply.is_some() && message.replied_us() > limit_us);
+        call.wait_us() > 0 && call.reported_success() == Some(false) && has_late_reply
     }
 
     fn tries_after_limit(&self) -> bool {
@@ -346,22 +384,24 @@ impl<'a> BreachContext<'a> {
         let too_late = call.sent_us + call.wait_us() + SETTLE_US..self.breach.at_us;
         self.transcript
             .messages_of(call)
-            .filter(|one| too_late.contains(&one.at_us) && self.transcript.mentions_lock(one, &call.lock))
+            .filter(|message| too_late.contains(&message.at_us) && self.transcript.mentions_lock(message, &call.lock))
             .count()
             > 2 * self.transcript.stores.len()
     }
 
     fn has_open_transaction(&self) -> bool {
-        let has_ended =
-            |one: &StoreMessage| one.has_word(&["COMMIT", "ROLLBACK"]) && one.replied_us() <= self.breach.at_us;
-        self.traffic()
+        let has_ended = |message: &StoreMessage| {
+            message.has_word(&["COMMIT", "ROLLBACK"]) && message.replied_us() <= self.breach.at_us
+        };
+        self.requests_before_breach()
             .rev()
-            .take_while(|one| !has_ended(one))
-            .any(|one| one.has_word(&["BEGIN"]) || one.is_one_of(&["START"]))
+            .take_while(|message| !has_ended(message))
+            .any(|message| message.has_word(&["BEGIN"]) || message.is_command(&["START"]))
     }
 
     fn sends_script(&self) -> bool {
-        self.traffic().any(|one| one.at_us >= self.breach.from_us && one.is_one_of(&["EVAL", "SCRIPT"]))
+        self.requests_before_breach()
+            .any(|message| message.at_us >= self.breach.from_us && message.is_command(&["EVAL", "SCRIPT"]))
     }
 
     fn has_failed_before(&self) -> bool {

@@ -7,30 +7,41 @@ use crate::transcript::StoreMessage;
 const MAX_QUOTED_CHARS: usize = 100;
 
 impl BreachContext<'_> {
+    /// The sentence that states the evidence for `advice`. `None` if the log lacks the request that it would quote.
+
     pub(super) fn fact(&self, advice: LockAdvice) -> Option<String> {
         let operation = self.breach.operation.name();
         let fact = match advice {
             LockAdvice::TakeAtomically | LockAdvice::CompareToken(_) => {
-                let write = self.on_lock().find(|one| one.is_blind_write() && !one.was_rejected())?.command();
-                &match self.requests_of_call() {
+                let write_command = self
+                    .requests_for_lock()
+                    .find(|message| message.is_blind_write() && !message.was_rejected())?
+                    .command();
+                &match self.blamed_call_request_count() {
                     count @ 2..=4 => {
-                        format!("The {operation} takes {count} requests, and its `{write}` does not check the holder.")
+                        format!(
+                            "The {operation} takes {count} requests, and its `{write_command}` does not check the holder."
+                        )
                     }
-                    _ => format!("The {operation}'s `{write}` does not check the holder."),
+                    _ => format!("The {operation}'s `{write_command}` does not check the holder."),
                 }
             }
-            LockAdvice::UnlockOnSameConnection => {
-                &format!("The unlock went to another connection than the lock: {}.", quoted(self.stray_unlock()?))
-            }
-            LockAdvice::ReleaseWithOwnToken => {
-                &format!("The store turned down the holder's release: {}.", quoted(self.refused_release()?))
-            }
-            LockAdvice::PassOnRefusedRelease => {
-                &format!("The store turned the release down: {}.", quoted(self.on_lock().last()?))
-            }
-            LockAdvice::PassOnReleaseError => {
-                &format!("The release ended with an error of the store: {}.", quoted(self.requests.last()?))
-            }
+            LockAdvice::UnlockOnSameConnection => &format!(
+                "The unlock went to another connection than the lock: {}.",
+                quote_request_and_reply(self.unlock_on_other_connection()?)
+            ),
+            LockAdvice::ReleaseWithOwnToken => &format!(
+                "The store turned down the holder's release: {}.",
+                quote_request_and_reply(self.refused_release()?)
+            ),
+            LockAdvice::PassOnRefusedRelease => &format!(
+                "The store turned the release down: {}.",
+                quote_request_and_reply(self.requests_for_lock().last()?)
+            ),
+            LockAdvice::PassOnReleaseError => &format!(
+                "The release ended with an error of the store: {}.",
+                quote_request_and_reply(self.requests.last()?)
+            ),
             LockAdvice::SendRelease => "The release sent nothing to the store.",
             LockAdvice::CountMajority => "A call answered yes, although fewer than half of the nodes had agreed.",
             LockAdvice::AskAfterReconnect => "The holder's connection was reset, and it went on with a new one.",
@@ -77,11 +88,11 @@ impl BreachContext<'_> {
 }
 
 /// As in "`DEL job` answered `1`".
-fn quoted(message: &StoreMessage) -> String {
-    let code = |text: &str| {
+fn quote_request_and_reply(message: &StoreMessage) -> String {
+    let as_inline_code = |text: &str| {
         let shown: String = text.chars().take(MAX_QUOTED_CHARS).collect();
-        let cut = if shown.len() < text.len() { "…" } else { "" };
-        format!("`{}{cut}`", shown.replace('`', " "))
+        let ellipsis = if shown.len() < text.len() { "…" } else { "" };
+        format!("`{}{ellipsis}`", shown.replace('`', " "))
     };
     match &message.reply {
         Some((_, reply)) => format!("{} answered {}", code(&message.text), code(reply)),

@@ -13,43 +13,45 @@ pub(super) struct RunSoFar<'a> {
 }
 
 impl RunSoFar<'_> {
-    pub fn confirm(&self, scripted_run: &ScriptedRun) -> bool {
+    /// Whether the log so far matches what the description of `scripted_run` says.
+    pub fn went_as_planned(&self, scripted_run: &ScriptedRun) -> bool {
         let first_fault = self.injected_faults().next();
         match (&scripted_run.kind, first_fault) {
             (ScriptKind::Healthy(workload), _) => {
-                self.confirm_workload(*workload, micros(scripted_run.behaviour.lease_ms))
+                self.shows_workload(*workload, micros(scripted_run.behaviour.lease_ms))
             }
             (ScriptKind::WithStrike(strike), Some(injected)) => {
-                self.confirm_target(strike, injected) && self.confirm_fault(strike, injected)
+                self.fault_hit_its_target(strike, injected) && self.fault_was_completed(strike, injected)
             }
             (ScriptKind::Lasting(..), Some(_)) => scripted_run.condition_in(self.transcript).is_some(),
             (_, None) => false,
         }
     }
 
-    pub fn rival(&self) -> RivalProgress {
-        let Some(injected) = self.injected_faults().next() else { return RivalProgress::Asked };
-        let healed_us = self.transcript.fault_times_of("A").next_gap_us(injected.at_us, 0);
+    /// How far B had come with the lock when the first fault on A's links ended.
+    pub fn rival_progress(&self) -> RivalProgress {
+        let Some(injected) = self.injected_faults().next() else { return RivalProgress::AskedForLock };
+        let healed_us = self.transcript.fault_times_of("A").next_gap_start_us(injected.at_us, 0);
         if healed_us > self.until_us {
-            RivalProgress::Stuck
+            RivalProgress::StillHeldUp
         } else if self.was_granted("B", healed_us) {
-            RivalProgress::Got
+            RivalProgress::GotLock
         } else {
-            RivalProgress::Asked
+            RivalProgress::AskedForLock
         }
     }
 
-    fn confirm_workload(&self, workload: Workload, lease_us: u64) -> bool {
+    fn shows_workload(&self, workload: Workload, lease_us: u64) -> bool {
         if !self.was_granted("B", self.until_us) {
             return false;
         }
-        let wait_of = |replica| self.calls(replica).find(|call| call.wait_us() > 0);
+        let waiting_call_of = |replica| self.calls(replica).find(|call| call.wait_us() > 0);
         match workload {
             // A breach can come at any of its calls, and its consequence names that call.
             Workload::Hold => false,
-            Workload::Wait => wait_of("A").is_some_and(|call| call.end_us() > call.sent_us + lease_us),
-            Workload::GiveUp => wait_of("A").is_some(),
-            Workload::Compete => wait_of("A").is_some() && wait_of("C").is_some(),
+            Workload::Wait => waiting_call_of("A").is_some_and(|call| call.end_us() > call.sent_us + lease_us),
+            Workload::GiveUp => waiting_call_of("A").is_some(),
+            Workload::Compete => waiting_call_of("A").is_some() && waiting_call_of("C").is_some(),
             Workload::HolderDies => self.injected_faults().any(|kill| self.was_waiting("A", kill.at_us)),
             Workload::RenewAfterTakeover => {
                 self.injected_faults().any(|kill| self.has_called("A", LockOperation::Renew, kill.at_us))
@@ -58,7 +60,7 @@ impl RunSoFar<'_> {
     }
 
     /// Whether the fault met A where it was aimed. A library need not repeat the requests of its baseline run.
-    fn confirm_target(&self, strike: &PlannedStrike, injected: &InjectedFault) -> bool {
+    fn fault_hit_its_target(&self, strike: &PlannedStrike, injected: &InjectedFault) -> bool {
         match (&strike.target, injected.message) {
             (Some(target), Some(index)) => {
                 let message = &self.transcript.messages[index];
@@ -72,7 +74,7 @@ impl RunSoFar<'_> {
     }
 
     /// Whether the rest of the fault followed its first injection.
-    fn confirm_fault(&self, strike: &PlannedStrike, first: &InjectedFault) -> bool {
+    fn fault_was_completed(&self, strike: &PlannedStrike, first: &InjectedFault) -> bool {
         let was_injected = |kind| self.injected_faults().any(|injected| injected.kind == kind);
         match strike.fault {
             ScriptedFault::Kill => was_injected(FaultKind::Kill),
@@ -81,7 +83,7 @@ impl RunSoFar<'_> {
             ScriptedFault::ScriptsForgotten => was_injected(FaultKind::ScriptsForgotten),
             ScriptedFault::CancelBefore | ScriptedFault::CancelAfter => was_injected(FaultKind::Cancel),
             ScriptedFault::ErrorReply => was_injected(FaultKind::ErrorReply),
-            ScriptedFault::LateRequestAfterRelease => self.rival() != RivalProgress::Asked,
+            ScriptedFault::LateRequestAfterRelease => self.rival_progress() != RivalProgress::AskedForLock,
             ScriptedFault::LateRequest | ScriptedFault::SlowReply => match strike.moment {
                 StrikeMoment::Wait | StrikeMoment::GiveUp => self.has_called("B", LockOperation::Release, first.at_us),
                 _ => true,
@@ -104,7 +106,7 @@ impl RunSoFar<'_> {
     /// Whether the replica's latest answered acquire at `at_us` was granted.
     fn was_granted(&self, replica: &str, at_us: u64) -> bool {
         let latest = self.calls(replica).filter(|call| call.is_acquire() && call.end_us() <= at_us).last();
-        latest.is_some_and(|call| call.success() == Some(true))
+        latest.is_some_and(|call| call.reported_success() == Some(true))
     }
 
     fn was_waiting(&self, replica: &str, at_us: u64) -> bool {

@@ -1,5 +1,8 @@
 //! The faults of a walk. Each has four parts, which are drawn independently: the request that it meets, what the others
 //! do while it lasts, how it ends, and what its victim does next.
+//!
+//! A *strike* injects one fault into one *victim*. It first *arms* the victim's links, so that they hold back or fail a
+//! chosen request, and then makes the victim send that request.
 
 use domain::action::{Action, Direction, LinkSet, NodeAction, Request, StoreError};
 use rand::RngExt;
@@ -52,7 +55,7 @@ enum VictimActivity {
 }
 
 impl RandomWalk<'_> {
-    pub fn strike_somebody(&mut self) {
+    pub fn strike_random_user(&mut self) {
         // Without a holder, only an acquire could be struck.
         if self.holders.is_empty()
             && self.random.random_ratio(2, 3)
@@ -61,25 +64,26 @@ impl RandomWalk<'_> {
             self.take(user, PROBE_MS);
         }
         let waiters = self.waiters.iter().copied().filter(|user| !self.unavailable.contains(user.replica));
-        let users = self.ready().into_iter().chain(waiters).collect();
+        let users = self.ready_users().into_iter().chain(waiters).collect();
         self.strike_one_of(users);
     }
 
     fn strike_one_of(&mut self, users: Vec<LockUser>) {
         self.faults_left -= 1;
         let settings = self.settings;
-        let Some(fault) = self.weighted(&settings.faults) else { return };
-        let options =
-            |user| self.activities(user, fault).into_iter().map(move |(activity, weight)| ((user, activity), weight));
-        let options: Vec<_> = users.into_iter().flat_map(options).collect();
-        if let Some((user, activity)) = self.weighted(&options) {
+        let Some(fault) = self.pick_weighted(&settings.faults) else { return };
+        let options_of = |user| {
+            self.victim_activities(user, fault).into_iter().map(move |(activity, weight)| ((user, activity), weight))
+        };
+        let options: Vec<_> = users.into_iter().flat_map(options_of).collect();
+        if let Some((user, activity)) = self.pick_weighted(&options) {
             self.strike(user, activity, fault);
         }
     }
 
     /// The possible activities of the victim, with their weights. A call of several requests has more places at which
     /// it can go wrong.
-    fn activities(&self, user: LockUser, fault: RandomFault) -> Vec<(VictimActivity, u32)> {
+    fn victim_activities(&self, user: LockUser, fault: RandomFault) -> Vec<(VictimActivity, u32)> {
         let requests = self.settings.requests;
         let request_weight = |requests: usize| requests.clamp(1, 2) as u32;
         let renewal = self.settings.behaviour.renewal;
@@ -95,10 +99,8 @@ impl RandomWalk<'_> {
                 }
                 (_, RenewalMode::None) => {}
             }
-            activities.push((
-                VictimActivity::Hold,
-                4 * u32::from(matches!(fault, RandomFault::Cut | RandomFault::Reset | RandomFault::Kill)),
-            ));
+            let needs_no_request = matches!(fault, RandomFault::Cut | RandomFault::Reset | RandomFault::Kill);
+            activities.push((VictimActivity::Hold, 4 * u32::from(needs_no_request)));
             activities
         } else if self.holders.contains_key(&user.lock) {
             vec![(VictimActivity::Queue, 4 * u32::from(!self.holds_any(user.replica))), (VictimActivity::GiveUp, 2)]
@@ -108,18 +110,18 @@ impl RandomWalk<'_> {
     }
 
     fn strike(&mut self, user: LockUser, activity: VictimActivity, fault: RandomFault) {
-        let links = self.links(user);
-        self.struck.insert(user);
+        let links = self.choose_victim_links(user);
+        self.struck_users.insert(user);
         self.unavailable.insert(user.replica);
-        self.arm(&links, activity, fault);
+        self.arm_links(&links, activity, fault);
         self.trigger_fault(user, activity, fault);
         let is_waiter = matches!(activity, VictimActivity::Queue | VictimActivity::Wait);
-        let lasts = match fault {
+        let others_run_meanwhile = match fault {
             RandomFault::Delay | RandomFault::Cut => true,
             RandomFault::ErrorReply => is_waiter,
             _ => self.random.random_ratio(1, 4),
         };
-        if lasts {
+        if others_run_meanwhile {
             self.run_others_without(user);
         }
         if activity == VictimActivity::Hold && fault != RandomFault::Kill && self.random.random_ratio(1, 3) {
@@ -127,7 +129,7 @@ impl RandomWalk<'_> {
             self.start_call(user, Request::Release);
             self.sleep(SHORT_WAIT_MS);
         }
-        self.end(user, &links, fault);
+        self.end_fault(user, &links, fault);
         if fault == RandomFault::Kill {
             self.unreleased.retain(|other| other.replica != user.replica);
             self.waiters.remove(&user);
@@ -141,7 +143,7 @@ impl RandomWalk<'_> {
             } else {
                 self.hand_over(user.lock);
             }
-            return self.probe_all();
+            return self.probe_held_locks();
         }
         self.await_answer(user);
         self.waiters.remove(&user);
@@ -151,10 +153,10 @@ impl RandomWalk<'_> {
     }
 
     /// The victim's links: of several nodes, often only some.
-    fn links(&mut self, user: LockUser) -> LinkSet {
+    fn choose_victim_links(&mut self, user: LockUser) -> LinkSet {
         let mut endpoint = self.settings.stores.to_vec();
         endpoint.shuffle(self.random);
-        endpoint.truncate(self.one_of([1, 2, 3, 3, 5, 5]));
+        endpoint.truncate(self.pick_one([1, 2, 3, 3, 5, 5]));
         endpoint.sort();
         LinkSet { replica: vec![user.replica.to_owned()], endpoint }
     }
@@ -162,20 +164,24 @@ impl RandomWalk<'_> {
     /// Chooses a request of the call. Now and then it aims beyond the usual ones, at those of a first use or a retry.
     fn choose_request(&mut self, activity: VictimActivity) -> u64 {
         let requests = self.settings.requests;
-        let usual = match activity {
+        let usual_requests = match activity {
             VictimActivity::Take => requests.acquire,
-            VictimActivity::Queue | VictimActivity::GiveUp => self.one_of([requests.acquire, requests.wait]),
+            VictimActivity::Queue | VictimActivity::GiveUp => self.pick_one([requests.acquire, requests.wait]),
             VictimActivity::Wait => requests.acquire,
             VictimActivity::Renew | VictimActivity::Hold => requests.renew,
             VictimActivity::Release => requests.release,
         };
-        let most = if self.random.random_ratio(1, 6) { requests.first_acquire.max(usual + 1) } else { usual };
-        self.random.random_range(1..=most.clamp(1, 100) as u64)
+        let max_nth = if self.random.random_ratio(1, 6) {
+            requests.first_acquire.max(usual_requests + 1)
+        } else {
+            usual_requests
+        };
+        self.random.random_range(1..=max_nth.clamp(1, 100) as u64)
     }
 
-    fn arm(&mut self, links: &LinkSet, activity: VictimActivity, fault: RandomFault) {
+    fn arm_links(&mut self, links: &LinkSet, activity: VictimActivity, fault: RandomFault) {
         let nth = self.choose_request(activity);
-        let what = self.one_of([Direction::Request, Direction::Reply]);
+        let what = self.pick_one([Direction::Request, Direction::Reply]);
         let has_errors = self.settings.faults.iter().any(|(fault, _)| *fault == RandomFault::ErrorReply);
         match fault {
             RandomFault::Cut => self.steps.push(Action::Cut(links.clone())),
@@ -200,26 +206,26 @@ impl RandomWalk<'_> {
     }
 
     fn adds_second_fault(&mut self, one_in: u32) -> bool {
-        let spends = self.faults_left > 0 && self.random.random_ratio(1, one_in);
-        self.faults_left -= u32::from(spends);
-        spends
+        let is_added = self.faults_left > 0 && self.random.random_ratio(1, one_in);
+        self.faults_left -= u32::from(is_added);
+        is_added
     }
 
     fn trigger_fault(&mut self, user: LockUser, activity: VictimActivity, fault: RandomFault) {
         let request = match activity {
             VictimActivity::Take => {
-                let wait_ms = self.one_of([0, PROBE_MS, self.expiry_ms()]);
+                let wait_ms = self.pick_one([0, PROBE_MS, self.expiry_ms()]);
                 self.acquire(wait_ms)
             }
             VictimActivity::GiveUp => {
-                let wait_ms = self.one_of([0, SHORT_WAIT_MS, PROBE_MS]);
+                let wait_ms = self.pick_one([0, SHORT_WAIT_MS, PROBE_MS]);
                 self.acquire(wait_ms)
             }
             VictimActivity::Renew => Request::Renew { lease_ms: self.settings.lease.asked_ms() },
             VictimActivity::Release => Request::Release,
             VictimActivity::Queue => return self.queue(user, self.long_wait_ms()),
             VictimActivity::Hold if self.settings.behaviour.renewal == RenewalMode::ByItself => {
-                let fifths = self.one_of([2, 3, 4]);
+                let fifths = self.pick_one([2, 3, 4]);
                 return self.pass_time(fifths * self.lease_ms() / 5);
             }
             VictimActivity::Hold | VictimActivity::Wait => return self.sleep(SHORT_WAIT_MS),
@@ -237,19 +243,19 @@ impl RandomWalk<'_> {
 
     /// What the others do while `victim` is unavailable. Mostly, its lock changes hands a few times.
     pub fn run_others_without(&mut self, victim: LockUser) {
-        let changes = self.one_of([0, 1, 1, 1, 1, 2, 2, 3]);
+        let holder_changes = self.pick_one([0, 1, 1, 1, 1, 2, 2, 3]);
         if self.waiters.contains(&victim) && self.random.random_ratio(1, 2) {
             // Nobody has to wait for a waiter's lease, but its place in a queue may end with one.
             self.pass_time(self.expiry_ms());
-        } else if changes == 0 || self.random.random_ratio(1, 8) {
-            let ms = self.one_of([PROBE_MS, self.expiry_ms() / 2, self.expiry_ms()]);
+        } else if holder_changes == 0 || self.random.random_ratio(1, 8) {
+            let ms = self.pick_one([PROBE_MS, self.expiry_ms() / 2, self.expiry_ms()]);
             self.pass_time(ms);
         }
-        for _ in 0..changes {
-            self.pass_lock_on(victim.lock);
+        for _ in 0..holder_changes {
+            self.move_lock_to_next_user(victim.lock);
         }
         if self.faults_left > 0 && self.random.random_ratio(1, 3) {
-            self.strike_somebody();
+            self.strike_random_user();
         } else if self.random.random_ratio(1, 4) {
             self.make_random_moves(2);
         }
@@ -257,7 +263,7 @@ impl RandomWalk<'_> {
         self.sleep(SHORT_WAIT_MS / 3);
     }
 
-    fn pass_lock_on(&mut self, lock: usize) {
+    fn move_lock_to_next_user(&mut self, lock: usize) {
         let waiters = self.waiting_for(lock).len();
         if let Some(holder) = self.holders.get(&lock).copied().filter(|holder| self.is_ready(holder.replica)) {
             self.release(holder);
@@ -271,7 +277,7 @@ impl RandomWalk<'_> {
         }
     }
 
-    fn end(&mut self, user: LockUser, links: &LinkSet, fault: RandomFault) {
+    fn end_fault(&mut self, user: LockUser, links: &LinkSet, fault: RandomFault) {
         let reset = [Action::Cut(links.clone()), Action::Heal { links: links.clone(), drop: true }];
         match fault {
             RandomFault::Cut => return self.steps.push(Action::Heal { links: links.clone(), drop: false }),
@@ -300,25 +306,25 @@ impl RandomWalk<'_> {
 
     /// Lets a user go on that may have lost its lock, and looks after each of its calls whether a lock has come free.
     pub fn resume_victim(&mut self, user: LockUser) {
-        self.probe_all();
+        self.probe_held_locks();
         let renews_by_itself = self.settings.behaviour.renewal == RenewalMode::ByItself;
         if !renews_by_itself && self.random.random_ratio(1, 2) {
             self.renew(user);
-            self.probe_all();
+            self.probe_held_locks();
         }
         if self.random.random_ratio(1, if renews_by_itself { 2 } else { 8 }) {
             self.pass_time(self.expiry_ms());
-            self.probe_all();
+            self.probe_held_locks();
         }
         if self.random.random_ratio(1, 4) {
             return;
         }
-        if self.struck.contains(&user) {
+        if self.struck_users.contains(&user) {
             // The first try may still meet a dead connection.
             self.call(user, Request::Release);
         }
         self.release(user);
-        self.probe_all();
+        self.probe_held_locks();
         if self.faults_left > 0 && self.random.random_ratio(1, 3) {
             self.strike_one_of(vec![user]);
         } else if self.holders.contains_key(&user.lock) {
@@ -326,9 +332,9 @@ impl RandomWalk<'_> {
         } else if self.random.random_ratio(1, 2) {
             // The new hold must be as good as a first one, whatever the old one has left in the process.
             self.take(user, PROBE_MS);
-            let ms = self.one_of([0, 0, self.expiry_ms()]);
+            let ms = self.pick_one([0, 0, self.expiry_ms()]);
             self.pass_time(ms);
-            self.probe_all();
+            self.probe_held_locks();
         }
     }
 }

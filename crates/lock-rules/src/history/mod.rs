@@ -46,10 +46,10 @@ pub struct HistorySession {
 
 impl HistorySession {
     pub fn new(baseline: &LockBaseline, seed: u64, number: u64) -> HistorySession {
-        let mut key = [0; 32];
-        key[..8].copy_from_slice(&seed.to_le_bytes());
-        key[8..16].copy_from_slice(&number.to_le_bytes());
-        let mut random = StdRng::from_seed(key);
+        let mut rng_seed = [0; 32];
+        rng_seed[..8].copy_from_slice(&seed.to_le_bytes());
+        rng_seed[8..16].copy_from_slice(&number.to_le_bytes());
+        let mut random = StdRng::from_seed(rng_seed);
         HistorySession { settings: SessionSettings::draw(baseline, number, &mut random), random, histories: Vec::new() }
     }
 
@@ -79,12 +79,12 @@ impl HistorySession {
 
 /// The processes that need a restart before the next history. Every history ends with each process using a free lock,
 /// and these could not. `None` if none could: then something is left in the store, and the session is over.
-pub fn failing(transcript: &Transcript) -> Option<Vec<&'static str>> {
-    let fails = |replica: &&str| {
-        let mut latest = transcript.calls.iter().rev().filter(|call| call.replica == *replica);
-        latest.next().is_some_and(|call| call.is_acquire() || call.is_error() || call.answer.is_none())
+pub fn processes_to_restart(transcript: &Transcript) -> Option<Vec<&'static str>> {
+    let last_call_failed = |replica: &&str| {
+        let mut calls_newest_first = transcript.calls.iter().rev().filter(|call| call.replica == *replica);
+        calls_newest_first.next().is_some_and(|call| call.is_acquire() || call.is_error() || call.answer.is_none())
     };
-    let failing: Vec<&str> = REPLICAS.into_iter().filter(fails).collect();
+    let failing: Vec<&str> = REPLICAS.into_iter().filter(last_call_failed).collect();
     (failing.len() < REPLICAS.len()).then_some(failing)
 }
 

@@ -14,7 +14,7 @@ use crate::script::LONG_LEASE_MS;
 pub(super) struct SessionSettings {
     pub lease: LeaseLength,
     /// Whether the library is asked to renew by itself.
-    pub renew: bool,
+    pub library_renews: bool,
     pub behaviour: LeaseBehaviour,
     pub lock_names: LockNames,
     /// The faults, each with its weight.
@@ -48,17 +48,17 @@ impl LeaseLength {
 }
 
 impl SessionSettings {
-    /// The main choices take turns by `number`, so that even a few sessions have all of them.
-    pub fn draw(baseline: &LockBaseline, number: u64, random: &mut StdRng) -> SessionSettings {
-        let lease = if number % 5 == 2 { LeaseLength::Long } else { LeaseLength::Short };
-        let renew = baseline.renewing.renewal == RenewalMode::ByItself && number % 3 != 1;
-        let lock_names = match number % 4 {
+    /// The main choices take turns by `session_number`, so that even a few sessions have all of them.
+    pub fn draw(baseline: &LockBaseline, session_number: u64, random: &mut StdRng) -> SessionSettings {
+        let lease = if session_number % 5 == 2 { LeaseLength::Long } else { LeaseLength::Short };
+        let library_renews = baseline.renewing.renewal == RenewalMode::ByItself && session_number % 3 != 1;
+        let lock_names = match session_number % 4 {
             _ if baseline.profile.several_locks => LockNames::Several,
             3 => LockNames::OnePerProcess,
             _ => LockNames::One,
         };
         let stores = baseline.profile.info().uses;
-        let applies = |fault: RandomFault| match fault {
+        let is_applicable = |fault: RandomFault| match fault {
             RandomFault::Delay => true,
             // Any other fault may rightly leave the lock taken for a lease.
             _ if lease == LeaseLength::Long => false,
@@ -67,13 +67,13 @@ impl SessionSettings {
             RandomFault::Cancel => baseline.profile.can_cancel,
             RandomFault::Cut | RandomFault::Reset | RandomFault::Kill => true,
         };
-        let faults = RandomFault::WEIGHTS.into_iter().filter(|(fault, _)| applies(*fault));
+        let applicable_faults = RandomFault::WEIGHTS.into_iter().filter(|(fault, _)| is_applicable(*fault));
         SessionSettings {
             lease,
-            renew,
-            behaviour: if renew { baseline.renewing } else { baseline.plain },
+            library_renews,
+            behaviour: if library_renews { baseline.renewing } else { baseline.plain },
             lock_names,
-            faults: faults.filter(|_| lease == LeaseLength::Long || random.random_ratio(3, 4)).collect(),
+            faults: applicable_faults.filter(|_| lease == LeaseLength::Long || random.random_ratio(3, 4)).collect(),
             stores,
             requests: baseline.requests,
         }

@@ -7,40 +7,47 @@ use domain::action::{Action, LinkSet, Request, Wait};
 
 use crate::script::replica_of;
 
+/// The state of one process after the steps that have been kept so far.
 #[derive(Default)]
 struct ScriptedProcess<'a> {
     is_dead: bool,
-    /// Whether a call may be unanswered.
-    is_busy: bool,
-    asked_for: BTreeSet<&'a Option<String>>,
-    cut: Option<&'a LinkSet>,
-    armed: Option<&'a LinkSet>,
+    may_have_open_call: bool,
+    requested_locks: BTreeSet<&'a Option<String>>,
+    cut_links: Option<&'a LinkSet>,
+    /// The links that are set to hold back or fail a request.
+    armed_links: Option<&'a LinkSet>,
 }
 
 impl<'a> ScriptedProcess<'a> {
-    /// Returns whether the step means anything.
-    fn accepts(&mut self, step: &'a Action) -> bool {
+    /// Updates the state for `step`. Returns `false` if the step has no effect in this state, and should be dropped.
+    fn apply_step(&mut self, step: &'a Action) -> bool {
         match step {
             Action::Call(_) | Action::Kill(_) if self.is_dead => return false,
             Action::Call(call) => {
                 match call.request {
-                    Request::Acquire { .. } => _ = self.asked_for.insert(&call.lock),
-                    Request::Cancel => return self.is_busy,
-                    _ if !self.asked_for.contains(&call.lock) => return false,
+                    Request::Acquire { .. } => _ = self.requested_locks.insert(&call.lock),
+                    Request::Cancel => return self.may_have_open_call,
+                    _ if !self.requested_locks.contains(&call.lock) => return false,
                     _ => {}
                 }
-                self.is_busy |= call.background || self.armed.is_some();
+                self.may_have_open_call |= call.background || self.armed_links.is_some();
             }
-            Action::Wait(_) => return std::mem::take(&mut self.is_busy),
+            Action::Wait(_) => return std::mem::take(&mut self.may_have_open_call),
             Action::Kill(_) => {
-                *self =
-                    ScriptedProcess { is_dead: true, cut: self.cut, armed: self.armed, ..ScriptedProcess::default() }
+                *self = ScriptedProcess {
+                    is_dead: true,
+                    cut_links: self.cut_links,
+                    armed_links: self.armed_links,
+                    ..ScriptedProcess::default()
+                }
             }
             Action::Start(_) => return std::mem::take(&mut self.is_dead),
-            Action::Cut(links) => self.cut = Some(links),
-            Action::Heal { links, .. } => return self.cut.take_if(|cut| *cut == links).is_some(),
-            Action::Hold { links, .. } | Action::ErrorReply { links, .. } => self.armed = Some(links),
-            Action::LetGo { links, .. } => return self.armed.take_if(|armed| *armed == links).is_some(),
+            Action::Cut(links) => self.cut_links = Some(links),
+            Action::Heal { links, .. } => return self.cut_links.take_if(|cut_links| *cut_links == links).is_some(),
+            Action::Hold { links, .. } | Action::ErrorReply { links, .. } => self.armed_links = Some(links),
+            Action::LetGo { links, .. } => {
+                return self.armed_links.take_if(|armed_links| *armed_links == links).is_some();
+            }
             _ => {}
         }
         true
@@ -51,7 +58,7 @@ pub(super) fn tidy<'a>(steps: impl IntoIterator<Item = &'a Action>) -> Vec<Actio
     let mut processes: BTreeMap<&str, ScriptedProcess> = BTreeMap::new();
     let mut kept: Vec<Action> = Vec::new();
     for step in steps {
-        if replica_of(step).is_some_and(|replica| !processes.entry(replica).or_default().accepts(step)) {
+        if replica_of(step).is_some_and(|replica| !processes.entry(replica).or_default().apply_step(step)) {
             continue;
         }
         match (kept.last_mut(), step) {

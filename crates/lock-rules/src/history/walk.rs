@@ -15,7 +15,7 @@ use crate::plan::RenewalMode;
 use crate::script::{PAST_LEASE_MS, PROBE_MS, REPLICAS, SHORT_WAIT_MS};
 
 /// The names that histories share, beside that of the first schedule.
-const NAMES: [&str; 2] = ["send-mail", "build-report"];
+const SHARED_LOCK_NAMES: [&str; 2] = ["send-mail", "build-report"];
 
 /// A process together with a lock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,7 +46,7 @@ pub(super) struct RandomWalk<'a> {
     pub settings: &'a SessionSettings,
     pub random: &'a mut StdRng,
     pub steps: Vec<Action>,
-    names: Vec<Option<String>>,
+    lock_names: Vec<Option<String>>,
     /// Who may have a grant that it has not released.
     pub unreleased: BTreeSet<LockUser>,
     /// Who probably holds each lock.
@@ -54,23 +54,24 @@ pub(super) struct RandomWalk<'a> {
     pub waiters: BTreeSet<LockUser>,
     /// The processes that make no call for now: they are dead, or held up.
     pub unavailable: BTreeSet<&'static str>,
-    pub struck: BTreeSet<LockUser>,
+    pub struck_users: BTreeSet<LockUser>,
     pub faults_left: u32,
 }
 
 impl<'a> RandomWalk<'a> {
     /// Prepares the session's history number `number`.
     pub fn new(settings: &'a SessionSettings, random: &'a mut StdRng, number: usize) -> RandomWalk<'a> {
-        let mut names = vec![None];
+        let mut lock_names = vec![None];
         match settings.lock_names {
             LockNames::One => {}
-            LockNames::OnePerProcess => names.push(Some(NAMES[0].to_owned())),
+            LockNames::OnePerProcess => lock_names.push(Some(SHARED_LOCK_NAMES[0].to_owned())),
             LockNames::Several => {
-                names.extend(NAMES.map(|name| Some(name.to_owned())));
+                lock_names.extend(SHARED_LOCK_NAMES.map(|name| Some(name.to_owned())));
                 // The store has no row or key for this one yet.
-                names.push(Some(format!("import-{number:03}")));
-                names.shuffle(random);
-                names.truncate([1, 1, 2, 2, 3][random.random_range(0..5)]);
+                lock_names.push(Some(format!("import-{number:03}")));
+                lock_names.shuffle(random);
+                let name_count = [1, 1, 2, 2, 3][random.random_range(0..5)];
+                lock_names.truncate(name_count);
             }
         }
         RandomWalk {
@@ -78,46 +79,48 @@ impl<'a> RandomWalk<'a> {
             settings,
             random,
             steps: Vec::new(),
-            names,
+            lock_names,
             unreleased: BTreeSet::new(),
             holders: BTreeMap::new(),
             waiters: BTreeSet::new(),
             unavailable: BTreeSet::new(),
-            struck: BTreeSet::new(),
+            struck_users: BTreeSet::new(),
         }
     }
 
     pub fn history(mut self) -> Vec<Action> {
-        self.make_random_moves(if self.faults_left == 0 { 10 } else { 3 + self.names.len() });
+        self.make_random_moves(if self.faults_left == 0 { 10 } else { 3 + self.lock_names.len() });
         while self.faults_left > 0 {
-            self.strike_somebody();
+            self.strike_random_user();
             self.make_random_moves(2);
         }
-        self.close();
+        self.free_all_locks();
         self.steps
     }
 
-    /// Makes up to `most` moves without a fault.
-    pub fn make_random_moves(&mut self, most: usize) {
-        for _ in 0..self.random.random_range(0..=most) {
-            let options = |user| self.moves(user).into_iter().map(move |(step, weight)| ((user, step), weight));
-            let options: Vec<_> = self.ready().into_iter().flat_map(options).collect();
-            if let Some((user, step)) = self.weighted(&options) {
-                self.make(user, step);
+    /// Makes up to `max_moves` moves without a fault.
+    pub fn make_random_moves(&mut self, max_moves: usize) {
+        for _ in 0..self.random.random_range(0..=max_moves) {
+            let options = |user| {
+                self.possible_moves(user).into_iter().map(move |(walk_move, weight)| ((user, walk_move), weight))
+            };
+            let options: Vec<_> = self.ready_users().into_iter().flat_map(options).collect();
+            if let Some((user, walk_move)) = self.pick_weighted(&options) {
+                self.make_move(user, walk_move);
             }
         }
     }
 
     /// The moves that are open to a user, each with its weight. Those that take a lease are rare.
-    fn moves(&self, user: LockUser) -> Vec<(WalkMove, u32)> {
-        let expires = self.settings.lease == LeaseLength::Short;
+    fn possible_moves(&self, user: LockUser) -> Vec<(WalkMove, u32)> {
+        let can_expire = self.settings.lease == LeaseLength::Short;
         let renewal = self.settings.behaviour.renewal;
         if self.unreleased.contains(&user) {
             vec![
                 (WalkMove::Release, 8),
                 (WalkMove::Renew, 3),
-                (WalkMove::HoldPastLease, 2 * u32::from(expires && renewal != RenewalMode::None)),
-                (WalkMove::LetLeaseExpire, 2 * u32::from(expires && renewal != RenewalMode::ByItself)),
+                (WalkMove::HoldPastLease, 2 * u32::from(can_expire && renewal != RenewalMode::None)),
+                (WalkMove::LetLeaseExpire, 2 * u32::from(can_expire && renewal != RenewalMode::ByItself)),
             ]
         } else if self.holders.contains_key(&user.lock) {
             // A process that holds one lock and waits for another could deadlock with its rival.
@@ -127,14 +130,14 @@ impl<'a> RandomWalk<'a> {
         }
     }
 
-    fn make(&mut self, user: LockUser, step: WalkMove) {
-        match step {
+    fn make_move(&mut self, user: LockUser, walk_move: WalkMove) {
+        match walk_move {
             WalkMove::Take => {
-                let wait_ms = self.one_of([0, 0, PROBE_MS]);
+                let wait_ms = self.pick_one([0, 0, PROBE_MS]);
                 self.take(user, wait_ms);
             }
             WalkMove::Try => {
-                let wait_ms = self.one_of([0, 0, 0, 20, SHORT_WAIT_MS, PROBE_MS]);
+                let wait_ms = self.pick_one([0, 0, 0, 20, SHORT_WAIT_MS, PROBE_MS]);
                 self.acquire_and_release(user, wait_ms);
             }
             WalkMove::Queue => self.queue(user, self.long_wait_ms()),
@@ -147,9 +150,9 @@ impl<'a> RandomWalk<'a> {
             WalkMove::Renew => self.renew(user),
             WalkMove::Release => self.release(user),
             WalkMove::HoldPastLease => {
-                let thirds = self.one_of([2, 4, 4, 7]);
+                let thirds = self.pick_one([2, 4, 4, 7]);
                 self.pass_time(thirds * self.lease_ms() / 3);
-                self.probe_all();
+                self.probe_held_locks();
             }
             WalkMove::LetLeaseExpire => {
                 self.unavailable.insert(user.replica);
@@ -183,7 +186,7 @@ impl<'a> RandomWalk<'a> {
     }
 
     /// Lets somebody ask for each lock that should be busy. Only a second grant shows that a holder has lost it.
-    pub fn probe_all(&mut self) {
+    pub fn probe_held_locks(&mut self) {
         for lock in self.holders.keys().copied().collect::<Vec<_>>() {
             if let Some(rival) = self.random_non_holder(lock) {
                 self.acquire_and_release(rival, 0);
@@ -233,9 +236,9 @@ impl<'a> RandomWalk<'a> {
     }
 
     /// Leaves every lock free, and shows whether each process still works.
-    fn close(&mut self) {
+    fn free_all_locks(&mut self) {
         loop {
-            if let Some(user) = self.ready().into_iter().find(|user| self.unreleased.contains(user)) {
+            if let Some(user) = self.ready_users().into_iter().find(|user| self.unreleased.contains(user)) {
                 self.release(user);
             } else if let Some(waiter) = self.waiters.first().copied() {
                 self.hand_over(waiter.lock);
@@ -247,13 +250,13 @@ impl<'a> RandomWalk<'a> {
             self.steps.push(Action::Start(vec![replica.to_owned()]));
         }
         // A fault may have left any lock of its victim taken for a lease.
-        let used = if self.struck.is_empty() { 0 } else { self.names.len() };
-        for lock in 0..used {
+        let locks_to_check = if self.struck_users.is_empty() { 0 } else { self.lock_names.len() };
+        for lock in 0..locks_to_check {
             if let Some(rival) = self.non_holders(lock).into_iter().min_by_key(|user| self.was_struck(user.replica)) {
                 self.acquire_and_release(rival, self.long_wait_ms());
             }
         }
-        let mut users = self.ready();
+        let mut users = self.ready_users();
         users.dedup_by_key(|user| user.replica);
         for user in users {
             if self.was_struck(user.replica) {
@@ -280,11 +283,13 @@ impl<'a> RandomWalk<'a> {
     }
 
     /// The users that can make a call now.
-    pub fn ready(&self) -> Vec<LockUser> {
+    pub fn ready_users(&self) -> Vec<LockUser> {
         let replicas = REPLICAS.into_iter().filter(|replica| self.is_ready(replica));
-        let users = replicas.flat_map(|replica| (0..self.names.len()).map(move |lock| LockUser { replica, lock }));
-        let is_bound = self.settings.lock_names == LockNames::OnePerProcess;
-        users.filter(|user| !is_bound || user.lock == usize::from(user.replica == REPLICAS[2])).collect()
+        let users = replicas.flat_map(|replica| (0..self.lock_names.len()).map(move |lock| LockUser { replica, lock }));
+        let has_one_name_per_process = self.settings.lock_names == LockNames::OnePerProcess;
+        users
+            .filter(|user| !has_one_name_per_process || user.lock == usize::from(user.replica == REPLICAS[2]))
+            .collect()
     }
 
     pub fn is_ready(&self, replica: &str) -> bool {
@@ -296,7 +301,7 @@ impl<'a> RandomWalk<'a> {
     }
 
     fn was_struck(&self, replica: &str) -> bool {
-        self.struck.iter().any(|user| user.replica == replica)
+        self.struck_users.iter().any(|user| user.replica == replica)
     }
 
     pub fn waiting_for(&self, lock: usize) -> Vec<LockUser> {
@@ -309,18 +314,18 @@ impl<'a> RandomWalk<'a> {
 
     /// The users that can ask for `lock` now.
     fn non_holders(&self, lock: usize) -> Vec<LockUser> {
-        self.ready().into_iter().filter(|user| user.lock == lock && !self.unreleased.contains(user)).collect()
+        self.ready_users().into_iter().filter(|user| user.lock == lock && !self.unreleased.contains(user)).collect()
     }
 
     pub fn random_non_holder(&mut self, lock: usize) -> Option<LockUser> {
         self.non_holders(lock).choose(self.random).copied()
     }
 
-    pub fn one_of<T: Copy, const N: usize>(&mut self, options: [T; N]) -> T {
+    pub fn pick_one<T: Copy, const N: usize>(&mut self, options: [T; N]) -> T {
         options[self.random.random_range(0..N)]
     }
 
-    pub fn weighted<T: Copy>(&mut self, options: &[(T, u32)]) -> Option<T> {
+    pub fn pick_weighted<T: Copy>(&mut self, options: &[(T, u32)]) -> Option<T> {
         options.choose_weighted(self.random, |(_, weight)| *weight).ok().map(|(option, _)| *option)
     }
 
@@ -343,7 +348,7 @@ impl<'a> RandomWalk<'a> {
     }
 
     pub fn acquire(&self, wait_ms: u64) -> Request {
-        Request::Acquire { lease_ms: self.settings.lease.asked_ms(), wait_ms, renew: self.settings.renew }
+        Request::Acquire { lease_ms: self.settings.lease.asked_ms(), wait_ms, renew: self.settings.library_renews }
     }
 
     pub fn call(&mut self, user: LockUser, request: Request) {
@@ -355,7 +360,7 @@ impl<'a> RandomWalk<'a> {
     }
 
     fn call_of(&self, user: LockUser, request: Request) -> Call {
-        Call { replica: user.replica.to_owned(), request, background: false, lock: self.names[user.lock].clone() }
+        Call { replica: user.replica.to_owned(), request, background: false, lock: self.lock_names[user.lock].clone() }
     }
 
     pub fn await_answer(&mut self, user: LockUser) {

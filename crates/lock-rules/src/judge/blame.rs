@@ -15,22 +15,22 @@ use domain::action::Direction;
 
 use super::{Breach, LockOperation, LockSymptom};
 use crate::acquisition::{HeldInterval, LockAcquisition};
-use crate::traffic::DELETIONS;
+use crate::traffic::DELETE_COMMANDS;
 use crate::transcript::{LockCall, StoreMessage};
 
 /// Explains an overlap of two intervals, of which `second` was answered later.
 pub(super) fn overlap(first: HeldInterval, second: HeldInterval) -> Breach {
     let at_us = second.answer.at_us;
-    let by_second = |symptom| Breach {
+    let blame_second = |symptom| Breach {
         other: first.call.replica.clone(),
         from_us: first.call.sent_us.min(second.call.sent_us),
         ..Breach::new(symptom, second.call, second.call)
     };
     if depends_on_reported_deadline(second, at_us) && second.start_us < first.answer.at_us {
-        return by_second(LockSymptom::LateDeadline);
+        return blame_second(LockSymptom::LateDeadline);
     }
     if !second.call.is_acquire() {
-        return by_second(LockSymptom::RenewsLostLock);
+        return blame_second(LockSymptom::RenewsLostLock);
     }
     if depends_on_reported_deadline(first, at_us) {
         return Breach::new(LockSymptom::LateDeadline, first.call, second.call);
@@ -39,7 +39,7 @@ pub(super) fn overlap(first: HeldInterval, second: HeldInterval) -> Breach {
         return Breach::new(LockSymptom::FailedRenewalFreesLock, renewal, second.call);
     }
     if first.acquisition.transcript.is_disturbed(second.call) {
-        return by_second(LockSymptom::TwoHolders);
+        return blame_second(LockSymptom::TwoHolders);
     }
     if let Some(breach) = interference(first, second.call) {
         return breach;
@@ -47,7 +47,7 @@ pub(super) fn overlap(first: HeldInterval, second: HeldInterval) -> Breach {
     if !first.call.is_acquire() && !is_granted_despite_rejection(second) {
         return Breach::new(LockSymptom::RenewalDoesNotLast, first.call, second.call);
     }
-    by_second(LockSymptom::TwoHolders)
+    blame_second(LockSymptom::TwoHolders)
 }
 
 /// Whether only the `valid_until_ms` of a slow call makes the interval last until `at_us`.
@@ -63,7 +63,7 @@ fn is_granted_despite_rejection(grant: HeldInterval) -> bool {
     let Some(last) = transcript.messages_of(grant.call).rfind(|message| !message.is_housekeeping()) else {
         return true;
     };
-    if last.is_to_redis() && last.is_one_of(&["SET"]) && last.reply.is_some() && !last.was_accepted() {
+    if last.is_to_redis() && last.is_command(&["SET"]) && last.reply.is_some() && !last.was_accepted() {
         return true;
     }
     let Some(failed) = transcript.last_failed_try(grant.call) else { return false };
@@ -77,13 +77,13 @@ fn is_granted_despite_rejection(grant: HeldInterval) -> bool {
 fn renewal_that_freed_lock<'a>(acquisition: &LockAcquisition<'a>, at_us: u64) -> Option<&'a LockCall> {
     let call = acquisition.renewals().take_while(|call| call.sent_us < at_us).last()?;
     let has_failed = |message: &&StoreMessage| {
-        (message.held.is_some() && call.success() != Some(true))
+        (message.held.is_some() && call.reported_success() != Some(true))
             || acquisition.process().error_replies.overlaps(message.at_us, message.replied_us())
     };
     let mut messages = acquisition.transcript.messages_of(call);
     let failed = messages.find(has_failed)?;
     if messages
-        .any(|next| next.at_us < at_us && next.to == failed.to && next.without_values() != failed.without_values())
+        .any(|next| next.at_us < at_us && next.to == failed.to && next.request_pattern() != failed.request_pattern())
     {
         return Some(call);
     }
@@ -94,11 +94,11 @@ fn renewal_that_freed_lock<'a>(acquisition: &LockAcquisition<'a>, at_us: u64) ->
 pub(super) fn interference(holder: HeldInterval, revealing_call: &LockCall) -> Option<Breach> {
     let transcript = holder.acquisition.transcript;
     let suspects = suspects(holder, revealing_call);
-    let seen = suspects.iter().find(|message| is_seen_to_change(holder, message));
-    let message = seen.or(suspects.last())?;
-    let has_overwritten = seen.is_some() && message.overwrites();
+    let proven_change = suspects.iter().find(|message| is_seen_to_change(holder, message));
+    let message = proven_change.or(suspects.last())?;
+    let has_overwritten = proven_change.is_some() && message.overwrites();
     let symptom = if has_overwritten { LockSymptom::OverwritesOthersLock } else { LockSymptom::FreesOthersLock };
-    let by_library = Breach {
+    let blame_background_renewal = Breach {
         operation: LockOperation::Renew,
         replica: message.replica.clone(),
         other: holder.call.replica.clone(),
@@ -107,16 +107,16 @@ pub(super) fn interference(holder: HeldInterval, revealing_call: &LockCall) -> O
         ..Breach::new(symptom, revealing_call, revealing_call)
     };
     match transcript.call_of(message) {
-        None => Some(by_library),
+        None => Some(blame_background_renewal),
         // A renewal of the library may arrive while a release is under way.
         Some(call) if LockOperation::of(call) == LockOperation::Release && has_overwritten && message.sets_expiry() => {
-            Some(by_library)
+            Some(blame_background_renewal)
         }
         Some(call) => Some(Breach {
             operation: LockOperation::of(call),
             from_us: call.sent_us.min(holder.call.sent_us),
             blamed_seq: call.seq,
-            ..by_library
+            ..blame_background_renewal
         }),
     }
 }
@@ -158,7 +158,7 @@ fn suspects<'a>(holder: HeldInterval<'a>, revealing_call: &LockCall) -> Vec<&'a 
         let is_suspect = match transcript.call_of(message) {
             Some(call) if call.seq == revealing_call.seq => false,
             Some(call) if call.is_acquire() => {
-                transcript.is_disturbed(call) || message.has_word(DELETIONS) || message.has_word(&["delete"])
+                transcript.is_disturbed(call) || message.has_word(DELETE_COMMANDS) || message.has_word(&["delete"])
             }
             // A release that let the holder in may answer after the holder's grant.
             Some(call) => transcript.is_disturbed(call) || call.sent_us > granted_us,

@@ -28,10 +28,10 @@ struct GrantedInterval<'a> {
 #[derive(Default)]
 struct OverlapCheck<'a> {
     /// The intervals that last beyond the latest answer.
-    running: Vec<HeldInterval<'a>>,
+    open_intervals: Vec<HeldInterval<'a>>,
     grants: Vec<GrantedInterval<'a>>,
     /// The calls that take part in an overlap. Their other wrong answers only follow from it.
-    explained: BTreeSet<u64>,
+    explained_call_seqs: BTreeSet<u64>,
     breaches: Vec<Breach>,
 }
 
@@ -51,26 +51,36 @@ pub(super) fn breaches<'a>(acquisitions: &[&'a LockAcquisition<'a>]) -> Vec<Brea
 }
 
 impl<'a> OverlapCheck<'a> {
-    fn add(&mut self, new: HeldInterval<'a>) {
-        self.running.retain(|old| old.lasts_beyond(new));
-        let rivals: Vec<HeldInterval> =
-            self.running.iter().copied().filter(|old| old.call.process != new.call.process).collect();
-        self.judge_overlap(&rivals, new);
-        if new.call.is_acquire() {
-            self.grants.push(GrantedInterval { interval: new, holder: rivals.first().copied() });
+    fn add(&mut self, incoming: HeldInterval<'a>) {
+        self.open_intervals.retain(|earlier| earlier.lasts_beyond(incoming));
+        let rivals: Vec<HeldInterval> = self
+            .open_intervals
+            .iter()
+            .copied()
+            .filter(|earlier| earlier.call.process != incoming.call.process)
+            .collect();
+        self.judge_overlap(&rivals, incoming);
+        if incoming.call.is_acquire() {
+            self.grants.push(GrantedInterval { interval: incoming, holder: rivals.first().copied() });
         }
-        if !self.running.iter().any(|old| includes(*old, new)) {
-            self.running.push(new);
+        if !self.open_intervals.iter().any(|earlier| covers(*earlier, incoming)) {
+            self.open_intervals.push(incoming);
         }
     }
 
-    /// Notes one overlap of `new`, and if possible one that no slow machine explains.
-    fn judge_overlap(&mut self, rivals: &[HeldInterval], new: HeldInterval) {
-        let proved = rivals.iter().find(|old| old.provably_lasts_beyond(new) && new.provably_lasts_beyond(**old));
-        let likely = rivals.iter().find(|old| new.lasts_beyond(**old));
-        let Some(&old) = proved.or(likely) else { return };
-        let breach = blame::overlap(old, new).proved_if(proved.is_some());
-        self.explained.extend([old.acquisition.acquire.seq, new.acquisition.acquire.seq, breach.blamed_seq]);
+    /// Notes one overlap of `incoming`, and if possible one that no slow machine explains.
+    fn judge_overlap(&mut self, rivals: &[HeldInterval], incoming: HeldInterval) {
+        let proved = rivals
+            .iter()
+            .find(|earlier| earlier.provably_lasts_beyond(incoming) && incoming.provably_lasts_beyond(**earlier));
+        let likely = rivals.iter().find(|earlier| incoming.lasts_beyond(**earlier));
+        let Some(&earlier) = proved.or(likely) else { return };
+        let breach = blame::overlap(earlier, incoming).proved_if(proved.is_some());
+        self.explained_call_seqs.extend([
+            earlier.acquisition.acquire.seq,
+            incoming.acquisition.acquire.seq,
+            breach.blamed_seq,
+        ]);
         self.breaches.push(breach);
     }
 
@@ -78,9 +88,9 @@ impl<'a> OverlapCheck<'a> {
     fn judge_end(&mut self, index: usize, competitors: &CompetingAcquires) {
         let grant = self.grants[index].interval;
         let successors = self.successors(index);
-        let is_explained = self.explained.contains(&grant.call.seq);
+        let is_explained = self.explained_call_seqs.contains(&grant.call.seq);
         if let Some(breach) = losses::hidden_loss(grant, &successors) {
-            let is_consequence = is_explained || self.explained.contains(&breach.blamed_seq);
+            let is_consequence = is_explained || self.explained_call_seqs.contains(&breach.blamed_seq);
             if breach.operation == LockOperation::Renew || !is_consequence {
                 self.breaches.push(breach);
             }
@@ -110,7 +120,9 @@ impl<'a> OverlapCheck<'a> {
     }
 }
 
-/// Whether `new` adds nothing to an earlier interval of its process.
-fn includes(old: HeldInterval, new: HeldInterval) -> bool {
-    old.call.process == new.call.process && old.until_us >= new.until_us && old.proved_until_us >= new.proved_until_us
+/// Whether `incoming` adds nothing to an earlier interval of its process.
+fn covers(earlier: HeldInterval, incoming: HeldInterval) -> bool {
+    earlier.call.process == incoming.call.process
+        && earlier.until_us >= incoming.until_us
+        && earlier.proved_until_us >= incoming.proved_until_us
 }

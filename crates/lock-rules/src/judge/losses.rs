@@ -20,8 +20,8 @@ use super::{Breach, GRACE_US, LockOperation, LockSymptom, blame};
 use crate::acquisition::{CompetingAcquires, HeldInterval, LockAcquisition};
 use crate::transcript::{FaultKind, LinkState, LockCall, NEVER, StoreMessage, Transcript};
 
-/// No client's timeout is this short.
-const PROMPT_US: u64 = 40_000;
+/// An answer within this time cannot be a timeout, because no client's timeout is this short.
+const MAX_PROMPT_REPLY_US: u64 = 40_000;
 /// Renewals must keep up on a link on which this many round trips fit into a lease.
 const ROUND_TRIPS_PER_LEASE: u64 = 20;
 
@@ -30,25 +30,27 @@ pub(super) fn hidden_loss(grant: HeldInterval, successors: &[HeldInterval]) -> O
     let successor = *successors.first()?;
     // A slow reply leaves open who was first. An acquire that began after the grant does not.
     let is_proved = successor.provably_lasts_beyond(grant);
-    let is_false_yes = |call: &LockCall| call.sent_us > lost_us(grant, successor) && call.success() == Some(true);
-    if let Some(renewal) = grant.acquisition.renewals().find(|call| is_false_yes(call)) {
-        return Some(about_loss(LockSymptom::RenewsLostLock, renewal, grant, successor).proved_if(is_proved));
+    let claims_lost_lock =
+        |call: &LockCall| call.sent_us > lost_us(grant, successor) && call.reported_success() == Some(true);
+    if let Some(renewal) = grant.acquisition.renewals().find(|call| claims_lost_lock(call)) {
+        return Some(loss_breach(LockSymptom::RenewsLostLock, renewal, grant, successor).proved_if(is_proved));
     }
     if let Some(breach) = missing_report(grant, successors) {
         return Some(breach);
     }
     let release = grant.acquisition.releases().next()?;
-    if is_false_yes(release) {
-        return Some(about_loss(LockSymptom::ReleasesLostLock, release, grant, successor).proved_if(is_proved));
+    if claims_lost_lock(release) {
+        return Some(loss_breach(LockSymptom::ReleasesLostLock, release, grant, successor).proved_if(is_proved));
     }
     None
 }
 
+/// From when the holder of `grant` had certainly lost its lock to `successor`.
 fn lost_us(grant: HeldInterval, successor: HeldInterval) -> u64 {
     successor.answer.at_us.max(grant.answer.at_us)
 }
 
-fn about_loss(symptom: LockSymptom, call: &LockCall, grant: HeldInterval, successor: HeldInterval) -> Breach {
+fn loss_breach(symptom: LockSymptom, call: &LockCall, grant: HeldInterval, successor: HeldInterval) -> Breach {
     Breach {
         other: successor.call.replica.clone(),
         from_us: successor.call.sent_us.min(grant.call.sent_us),
@@ -62,18 +64,18 @@ fn missing_report(grant: HeldInterval, successors: &[HeldInterval]) -> Option<Br
     if !acquisition.renews_by_itself() {
         return None;
     }
-    let silence = |symptom, successor: HeldInterval, at_us| Breach {
+    let silence_breach = |symptom, successor: HeldInterval, at_us| Breach {
         operation: LockOperation::Renew,
         at_us,
         seq: successor.answer.seq,
-        ..about_loss(symptom, grant.call, grant, successor)
+        ..loss_breach(symptom, grant.call, grant, successor)
     };
-    let relied_us = acquisition.relied_until_us().min(acquisition.transcript.end_us);
+    let relied_until_us = acquisition.relied_until_us().min(acquisition.transcript.end_us);
     let limit_us = acquisition.lease_us + GRACE_US;
     let first = *successors.first()?;
-    let due_us = acquisition.fault_times().next_gap_us(lost_us(grant, first), limit_us) + limit_us;
-    if due_us < relied_us {
-        return Some(silence(LockSymptom::SilentLoss, first, due_us));
+    let due_us = acquisition.fault_times().next_gap_start_us(lost_us(grant, first), limit_us) + limit_us;
+    if due_us < relied_until_us {
+        return Some(silence_breach(LockSymptom::SilentLoss, first, due_us));
     }
     if grant.answer.valid_until_us.is_some() {
         return None;
@@ -81,8 +83,8 @@ fn missing_report(grant: HeldInterval, successors: &[HeldInterval]) -> Option<Br
     for &successor in successors {
         let lost_us = lost_us(grant, successor);
         let has_stayed = successor.acquisition.relied_until_us() >= lost_us + acquisition.lease_us;
-        if has_stayed && lost_us + limit_us < relied_us {
-            return Some(silence(LockSymptom::SilentDuringFault, successor, lost_us + limit_us));
+        if has_stayed && lost_us + limit_us < relied_until_us {
+            return Some(silence_breach(LockSymptom::SilentDuringFault, successor, lost_us + limit_us));
         }
     }
     None
@@ -119,15 +121,15 @@ pub(super) fn lagging_renewal(
 /// A reply counts as a refusal only if the same request got another one before, because some scripts always return nil.
 fn first_refused_renewal(grant: HeldInterval<'_>) -> Option<&StoreMessage> {
     let acquisition = grant.acquisition;
-    let mut confirmed = BTreeSet::new();
+    let mut confirmed_requests = BTreeSet::new();
     for message in acquisition.background_messages(grant.answer.at_us, acquisition.relied_until_us()) {
-        if message.reply.is_none() || !acquisition.transcript.concerns(message, &grant.call.lock) {
+        if message.reply.is_none() || !acquisition.transcript.concerns_lock(message, &grant.call.lock) {
             continue;
         }
-        let request = (message.to, message.without_values());
+        let request = (message.to, message.request_pattern());
         if !message.was_rejected() {
-            confirmed.insert(request);
-        } else if confirmed.contains(&request) {
+            confirmed_requests.insert(request);
+        } else if confirmed_requests.contains(&request) {
             return Some(message);
         }
     }
@@ -149,8 +151,8 @@ fn was_only_a_little_slow(acquisition: &LockAcquisition, until_us: u64) -> bool 
 /// Finds a holder that was told within its lease that the lock is gone, although no fault had come near it.
 pub(super) fn false_loss(grant: HeldInterval, competitors: &CompetingAcquires) -> Option<Breach> {
     let acquisition = grant.acquisition;
-    let denial = acquisition.ownership_checks().find(|call| call.success() == Some(false));
-    let reported = match acquisition.losses.first() {
+    let denial = acquisition.ownership_checks().find(|call| call.reported_success() == Some(false));
+    let breach = match acquisition.losses.first() {
         Some(loss) if loss.at_us > grant.answer.at_us && loss.at_us <= acquisition.relied_until_us() => Breach {
             operation: LockOperation::Renew,
             at_us: loss.at_us,
@@ -159,16 +161,16 @@ pub(super) fn false_loss(grant: HeldInterval, competitors: &CompetingAcquires) -
         },
         _ => Breach::new(LockSymptom::ReportsHeldLockAsLost, denial?, denial?),
     };
-    let at_us = reported.at_us;
+    let at_us = breach.at_us;
     let interval =
         acquisition.held_intervals(competitors).take_while(|interval| interval.answer.at_us < at_us).last()?;
     if may_have_ended(interval, competitors, at_us) || may_report_loss_early(interval, at_us) {
         return None;
     }
-    let reported = Breach { from_us: interval.call.sent_us, ..reported };
-    let Some(denial) = denial else { return Some(reported) };
+    let breach = Breach { from_us: interval.call.sent_us, ..breach };
+    let Some(denial) = denial else { return Some(breach) };
     let is_proved = denial.end_us() == at_us && is_rejection_by_store(denial, interval, competitors);
-    Some(blame::interference(interval, denial).unwrap_or(reported).proved_if(is_proved))
+    Some(blame::interference(interval, denial).unwrap_or(breach).proved_if(is_proved))
 }
 
 /// Finds a release that took its own work for a loss: it missed a reply, asked again, and found the lock gone. A session
@@ -176,13 +178,16 @@ pub(super) fn false_loss(grant: HeldInterval, competitors: &CompetingAcquires) -
 pub(super) fn release_reported_as_loss(grant: HeldInterval, competitors: &CompetingAcquires) -> Option<Breach> {
     let acquisition = grant.acquisition;
     let release = acquisition.releases().next()?;
-    if release.success() != Some(false) || acquisition.lives_in_session() || acquisition.transcript.stores.len() > 1 {
+    if release.reported_success() != Some(false)
+        || acquisition.lives_in_session()
+        || acquisition.transcript.stores.len() > 1
+    {
         return None;
     }
     let end_us = release.end_us();
     let has_failed = release.was_cancelled
         || acquisition.process().error_replies.overlaps(release.sent_us, end_us)
-        || acquisition.has_missed_script(end_us);
+        || acquisition.had_noscript_reply(end_us);
     if has_failed || !repeats_after_missed_reply(acquisition.transcript, release) {
         return None;
     }
@@ -205,9 +210,9 @@ pub(super) fn release_reported_as_loss(grant: HeldInterval, competitors: &Compet
 /// Whether the store ran a request whose reply was held back, and then answered the same request again.
 fn repeats_after_missed_reply(transcript: &Transcript, call: &LockCall) -> bool {
     let mut sent = transcript.messages_of(call);
-    let Some(first) = sent.find(|one| one.held == Some(Direction::Reply)) else { return false };
-    let mut later = sent.skip_while(|one| one.without_values() != first.without_values()).peekable();
-    later.peek().is_some() && later.all(|one| one.replied_us() <= call.end_us())
+    let Some(first) = sent.find(|message| message.held == Some(Direction::Reply)) else { return false };
+    let mut later = sent.skip_while(|message| message.request_pattern() != first.request_pattern()).peekable();
+    later.peek().is_some() && later.all(|message| message.replied_us() <= call.end_us())
 }
 
 /// Whether the lease may rightly have been over at `at_us`.
@@ -219,7 +224,7 @@ fn may_have_ended(interval: HeldInterval, competitors: &CompetingAcquires, at_us
         return true;
     }
     let leased_us = interval.lease_end_us().min(interval.answer.valid_until_us.unwrap_or(NEVER));
-    !acquisition.lasts_without_calls() && at_us >= leased_us
+    !acquisition.is_kept_alive_automatically() && at_us >= leased_us
 }
 
 fn may_report_loss_early(interval: HeldInterval, at_us: u64) -> bool {
@@ -228,21 +233,24 @@ fn may_report_loss_early(interval: HeldInterval, at_us: u64) -> bool {
         return true;
     }
     // A session that an earlier fault has ended may be reported late.
-    if acquisition.lasts_without_calls()
+    if acquisition.is_kept_alive_automatically()
         && acquisition.fault_times().overlaps(at_us.saturating_sub(acquisition.lease_us + GRACE_US), at_us)
     {
         return true;
     }
     // A replica that is held up inside a transaction can make the holder's requests time out.
     let mut messages = acquisition.transcript.messages_between(interval.answer.at_us, at_us).iter();
-    messages.any(|one| one.replica == acquisition.replica() && one.replied_us() > at_us.min(one.at_us + GRACE_US))
+    messages.any(|message| {
+        message.replica == acquisition.replica() && message.replied_us() > at_us.min(message.at_us + GRACE_US)
+    })
 }
 
 /// A denial that follows a prompt reply of the only store, early in the lease, cannot stem from a timeout or an expiry.
 fn is_rejection_by_store(denial: &LockCall, interval: HeldInterval, competitors: &CompetingAcquires) -> bool {
     let acquisition = interval.acquisition;
     let leased_us = interval.call.sent_us;
-    let is_prompt = acquisition.transcript.has_reached_store(denial) && denial.end_us() < denial.sent_us + PROMPT_US;
+    let is_prompt =
+        acquisition.transcript.has_reached_store(denial) && denial.end_us() < denial.sent_us + MAX_PROMPT_REPLY_US;
     let is_early = denial.end_us()
         < (leased_us + acquisition.lease_us / 2).min(competitors.earliest_takeover_us(acquisition, leased_us));
     is_prompt && is_early && acquisition.transcript.stores.len() == 1

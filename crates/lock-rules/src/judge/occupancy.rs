@@ -1,4 +1,7 @@
 //! When a lock may have been taken. Only such a time justifies a refusal or a wait.
+//!
+//! For each lock, an [`Occupancy`] folds the acquisitions in order into a [`PriorState`]. A rule can then look up what
+//! stood in the way of any acquire, and from when the lock had to be free.
 
 use super::{GRACE_US, MAX_SLEEP_US};
 use crate::acquisition::{AcquisitionEnd, LockAcquisition};
@@ -6,7 +9,7 @@ use crate::acquisition::{AcquisitionEnd, LockAcquisition};
 pub(super) struct Occupancy<'a> {
     /// In the order of their acquires, each with the state before it.
     by_acquire_time: Vec<(&'a LockAcquisition<'a>, PriorState<'a>)>,
-    /// Those that may have had the lock, in the order of [`taken_us`], each with the state after it.
+    /// Those that may have had the lock, in the order of [`taken_from_us`], each with the state after it.
     by_taken_time: Vec<(&'a LockAcquisition<'a>, PriorState<'a>)>,
 }
 
@@ -32,7 +35,7 @@ pub(super) struct FreePeriod<'a> {
 }
 
 /// From when the acquisition may keep a waiter out for more than a moment.
-fn taken_us(acquisition: &LockAcquisition) -> Option<u64> {
+fn taken_from_us(acquisition: &LockAcquisition) -> Option<u64> {
     let call = acquisition.acquire;
     match (acquisition.grant(), acquisition.end) {
         (Some(grant), _) if acquisition.is_fault_free_until(grant.at_us) && !acquisition.previous_may_remain => {
@@ -44,13 +47,13 @@ fn taken_us(acquisition: &LockAcquisition) -> Option<u64> {
 }
 
 impl<'a> PriorState<'a> {
-    fn with(mut self, acquisition: &'a LockAcquisition<'a>) -> PriorState<'a> {
+    fn after_acquisition(mut self, acquisition: &'a LockAcquisition<'a>) -> PriorState<'a> {
         self.must_be_free_us = self.must_be_free_us.max(acquisition.end.must_be_free_us());
         if !acquisition.acquire.is_error() || acquisition.transcript.is_disturbed(acquisition.acquire) {
             self.must_be_free_ignoring_errors_us =
                 self.must_be_free_ignoring_errors_us.max(acquisition.end.must_be_free_us());
         }
-        let Some(taken_us) = taken_us(acquisition) else { return self };
+        let Some(taken_from_us) = taken_from_us(acquisition) else { return self };
         let ends_later =
             |other: Option<&LockAcquisition>| other.is_none_or(|other| other.end.at_us() <= acquisition.end.at_us());
         if ends_later(self.last_holder) {
@@ -59,7 +62,8 @@ impl<'a> PriorState<'a> {
         self.left_to_expire.take_if(|old| {
             // A grant replaces a holder, but not a place in a queue or a key on some of the nodes.
             let was_holder = old.grant().is_some() && old.transcript.stores.len() == 1;
-            acquisition.grant().is_some() && taken_us + if was_holder { old.lease_us } else { 0 } >= old.end.at_us()
+            let replaceable_early_us = if was_holder { old.lease_us } else { 0 };
+            acquisition.grant().is_some() && taken_from_us + replaceable_early_us >= old.end.at_us()
         });
         if matches!(acquisition.end, AcquisitionEnd::Expiry(_)) && ends_later(self.left_to_expire) {
             self.left_to_expire = Some(acquisition);
@@ -74,27 +78,27 @@ impl<'a> Occupancy<'a> {
         let mut by_acquire_time = Vec::new();
         for acquisition in acquisitions {
             by_acquire_time.push((acquisition, prior));
-            prior = prior.with(acquisition);
+            prior = prior.after_acquisition(acquisition);
         }
         let mut by_taken_time: Vec<_> =
-            by_acquire_time.iter().copied().filter(|(acquisition, _)| taken_us(acquisition).is_some()).collect();
-        by_taken_time.sort_by_cached_key(|(acquisition, _)| taken_us(acquisition));
+            by_acquire_time.iter().copied().filter(|(acquisition, _)| taken_from_us(acquisition).is_some()).collect();
+        by_taken_time.sort_by_cached_key(|(acquisition, _)| taken_from_us(acquisition));
         let mut prior = PriorState::default();
-        for (acquisition, after) in &mut by_taken_time {
-            prior = prior.with(acquisition);
-            *after = prior;
+        for (acquisition, state_after) in &mut by_taken_time {
+            prior = prior.after_acquisition(acquisition);
+            *state_after = prior;
         }
         Occupancy { by_acquire_time, by_taken_time }
     }
 
     /// The acquisitions from `acquisition` on.
-    fn since(&self, acquisition: &LockAcquisition) -> &[(&'a LockAcquisition<'a>, PriorState<'a>)] {
+    fn acquisitions_from(&self, acquisition: &LockAcquisition) -> &[(&'a LockAcquisition<'a>, PriorState<'a>)] {
         &self.by_acquire_time
             [self.by_acquire_time.partition_point(|(other, _)| other.acquire.sent_us < acquisition.acquire.sent_us)..]
     }
 
     pub fn next_rival(&self, acquisition: &LockAcquisition) -> Option<&'a LockAcquisition<'a>> {
-        self.since(acquisition)
+        self.acquisitions_from(acquisition)
             .iter()
             .map(|(other, _)| *other)
             .find(|other| other.acquire.process != acquisition.acquire.process)
@@ -103,7 +107,7 @@ impl<'a> Occupancy<'a> {
     /// The state before an acquire, or `None` if somebody else began to ask during it. Even two that are both refused
     /// may have been in each other's way, in a queue or in a split vote.
     pub fn prior_if_uncontested(&self, acquisition: &LockAcquisition) -> Option<PriorState<'a>> {
-        let ((_, prior), later) = self.since(acquisition).split_first()?;
+        let ((_, prior), later) = self.acquisitions_from(acquisition).split_first()?;
         later.first().is_none_or(|(next, _)| next.acquire.sent_us > acquisition.acquire.end_us()).then_some(*prior)
     }
 
@@ -119,23 +123,24 @@ impl<'a> Occupancy<'a> {
         if ready_us + MAX_SLEEP_US >= finished_us {
             return None;
         }
-        let first = self.by_taken_time.partition_point(|(acquisition, _)| taken_us(acquisition) < Some(call.sent_us));
+        let first =
+            self.by_taken_time.partition_point(|(acquisition, _)| taken_from_us(acquisition) < Some(call.sent_us));
         let mut prior = self.by_taken_time[..first].last().map(|(_, prior)| *prior).unwrap_or_default();
         let mut rivals = self.by_taken_time[first..]
             .iter()
             .map(|(acquisition, _)| *acquisition)
             .filter(|acquisition| acquisition.acquire.seq != call.seq);
         loop {
-            let rival = rivals.next().filter(|rival| taken_us(rival) < Some(finished_us));
+            let rival = rivals.next().filter(|rival| taken_from_us(rival) < Some(finished_us));
             let from_us = prior.last_holder.map_or(0, |acquisition| acquisition.end.at_us()).max(ready_us);
-            let until_us = rival.and_then(taken_us).unwrap_or(finished_us);
+            let until_us = rival.and_then(taken_from_us).unwrap_or(finished_us);
             // Some locks take over what has expired only after the requester has watched it for a lease of its own. A
             // fair one may first offer the lock to a waiter that has gone.
-            let watch_us = prior.left_to_expire.map_or(0, |old| waiter.lease_us.max(old.lease_us) + GRACE_US);
-            if from_us + MAX_SLEEP_US.max(watch_us) < until_us {
+            let takeover_delay_us = prior.left_to_expire.map_or(0, |old| waiter.lease_us.max(old.lease_us) + GRACE_US);
+            if from_us + MAX_SLEEP_US.max(takeover_delay_us) < until_us {
                 return Some(FreePeriod { from_us, until_us, prior });
             }
-            prior = prior.with(rival?);
+            prior = prior.after_acquisition(rival?);
         }
     }
 }
@@ -146,19 +151,21 @@ impl LockAcquisition<'_> {
         let transcript = self.transcript;
         let call = self.acquire;
         let end_us = transcript.finished_us(call);
-        let held = || transcript.messages_of(call).filter(|message| message.held.is_some());
-        let waited_for_replies = held().all(|message| {
+        let held_messages = || transcript.messages_of(call).filter(|message| message.held.is_some());
+        let waited_for_replies = held_messages().all(|message| {
             let mut meanwhile = transcript.messages_between(message.at_us + 1, message.replied_us()).iter();
             message.reply.is_some() && !meanwhile.any(|other| other.replica == call.replica)
         });
-        let is_only_delayed = held().count() == self.fault_times().overlapping(call.sent_us, end_us).len()
+        let is_only_delayed = held_messages().count() == self.fault_times().overlapping(call.sent_us, end_us).len()
             && transcript.stores.len() == 1
             && !call.was_cancelled
-            && !self.was_ever_reset(end_us);
+            && !self.had_connection_reset_by(end_us);
         // A library that gave up on the reply would go on trying, and so show up in the traffic.
-        let replied_us = held().map(|message| message.replied_us()).max().unwrap_or_default();
+        let replied_us = held_messages().map(|message| message.replied_us()).max().unwrap_or_default();
         let is_asleep = !transcript.omits_messages
-            && !transcript.messages_of(call).any(|one| (replied_us..replied_us + MAX_SLEEP_US).contains(&one.at_us));
+            && !transcript
+                .messages_of(call)
+                .any(|message| (replied_us..replied_us + MAX_SLEEP_US).contains(&message.at_us));
         if waited_for_replies && is_only_delayed && is_asleep { 0 } else { self.lease_us }
     }
 }

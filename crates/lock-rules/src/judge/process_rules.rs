@@ -17,19 +17,19 @@ use crate::plan::{LEASE_MS, MAX_LEASE_MS};
 use crate::transcript::{AdapterProcess, LinkState, LockCall, StoreMessage, Transcript, micros};
 
 /// How long an acquire may take beyond twice its `wait_ms`.
-const WAIT_OVERRUN_US: u64 = 4_000_000;
+const MAX_WAIT_OVERRUN_US: u64 = 4_000_000;
 /// Any waiter may give up this long before its limit, and a patient one earlier. Many count tries with random pauses.
 const EARLY_REFUSAL_MARGIN_US: u64 = 1_200_000;
 /// A little less than the time for which a script waits for an answer.
-const HANG_US: u64 = ANSWER_LIMIT_MS * 900;
+const HANG_TIMEOUT_US: u64 = ANSWER_LIMIT_MS * 900;
 /// A holder floods the store if it sends more requests a second than this, in each of several slices of time in a row.
 /// The rate must stay below the 100 a second that a full log keeps.
 pub(crate) const FLOOD_RATE: u64 = 50;
 const FLOOD_SLICES: u64 = 4;
-const SLICE_US: u64 = 500_000;
+const FLOOD_SLICE_US: u64 = 500_000;
 
 pub(super) fn breaches(transcript: &Transcript, acquisitions: &[LockAcquisition]) -> Vec<Breach> {
-    let of_acquisition = |acquisition| {
+    let check_acquisition = |acquisition| {
         [
             early_refusal(acquisition),
             late_answer(acquisition),
@@ -40,31 +40,33 @@ pub(super) fn breaches(transcript: &Transcript, acquisitions: &[LockAcquisition]
     };
     let hangs = transcript.calls.iter().map(|call| hang(transcript, call));
     let crashes = transcript.processes.iter().map(|process| crash(transcript, process));
-    acquisitions.iter().flat_map(of_acquisition).chain(hangs).chain(crashes).flatten().collect()
+    acquisitions.iter().flat_map(check_acquisition).chain(hangs).chain(crashes).flatten().collect()
 }
 
+/// Finds an acquire that gave up long before its `wait_ms` had passed.
 fn early_refusal(acquisition: &LockAcquisition) -> Option<Breach> {
     let call = acquisition.acquire;
     let end_us = call.end_us();
     let unused_us = (call.sent_us + call.wait_us()).saturating_sub(end_us);
-    let is_early =
-        unused_us > (call.wait_us() / 2).clamp(EARLY_REFUSAL_MARGIN_US, MAX_SLEEP_US).max(call.wait_us() / 4);
+    let tolerance_us = (call.wait_us() / 2).clamp(EARLY_REFUSAL_MARGIN_US, MAX_SLEEP_US).max(call.wait_us() / 4);
+    let is_early = unused_us > tolerance_us;
     // An error may stem from any earlier fault, also from one of another replica.
     let is_faultless = acquisition.transcript.injected_faults.first().is_none_or(|injected| injected.at_us > end_us);
-    let gave_up = call.success() == Some(false) || (call.is_error() && is_faultless);
+    let gave_up = call.reported_success() == Some(false) || (call.is_error() && is_faultless);
     (is_early && gave_up && !acquisition.previous_may_remain && acquisition.is_fault_free_until(end_us))
         .then(|| Breach::new(LockSymptom::GivesUpEarly, call, call))
 }
 
+/// Finds an acquire that was still waiting long after its `wait_ms` had passed.
 fn late_answer(acquisition: &LockAcquisition) -> Option<Breach> {
     let transcript = acquisition.transcript;
     let call = acquisition.acquire;
-    let mut due_us = transcript.began_us(call) + 2 * call.wait_us() + WAIT_OVERRUN_US;
+    let mut due_us = transcript.began_us(call) + 2 * call.wait_us() + MAX_WAIT_OVERRUN_US;
     if call.wait_us() == 0 || transcript.finished_us(call) <= due_us {
         return None;
     }
     if !acquisition.has_healthy_links(due_us) {
-        due_us += HANG_US;
+        due_us += HANG_TIMEOUT_US;
         if transcript.finished_us(call) <= due_us || !met_only_errors(acquisition, due_us) {
             return None;
         }
@@ -80,9 +82,10 @@ fn met_only_errors(acquisition: &LockAcquisition, until_us: u64) -> bool {
     let faults = acquisition.transcript.link_faults_of(acquisition.replica(), acquisition.acquire.sent_us, until_us);
     !faults.is_empty()
         && faults.iter().all(|fault| fault.state == LinkState::Failing)
-        && !acquisition.was_ever_reset(until_us)
+        && !acquisition.had_connection_reset_by(until_us)
 }
 
+/// Finds a grant whose `valid_until_ms` had already passed when it arrived, although its lease had just begun.
 fn stale_grant(acquisition: &LockAcquisition) -> Option<Breach> {
     let call = acquisition.acquire;
     let grant = acquisition.grant()?;
@@ -95,15 +98,16 @@ fn stale_grant(acquisition: &LockAcquisition) -> Option<Breach> {
 fn flood(acquisition: &LockAcquisition) -> Option<Breach> {
     let grant = acquisition.grant()?;
     // A very short lease needs more renewals.
-    let rate = FLOOD_RATE.max(FLOOD_RATE * micros(LEASE_MS) / acquisition.lease_us.max(1));
-    let sent: Vec<&StoreMessage> =
+    let max_per_second = FLOOD_RATE.max(FLOOD_RATE * micros(LEASE_MS) / acquisition.lease_us.max(1));
+    let background_requests: Vec<&StoreMessage> =
         acquisition.background_messages(grant.at_us, acquisition.relied_until_us()).collect();
-    let count_before = |at_us: u64| sent.partition_point(|message| message.at_us < at_us) as u64;
-    let is_flooded =
-        |from_us: u64| count_before(from_us + SLICE_US) - count_before(from_us) > rate * SLICE_US / 1_000_000;
-    for first in &sent {
-        let until_us = first.at_us + FLOOD_SLICES * SLICE_US;
-        let is_sustained = (0..FLOOD_SLICES).all(|slice| is_flooded(first.at_us + slice * SLICE_US));
+    let count_before = |at_us: u64| background_requests.partition_point(|message| message.at_us < at_us) as u64;
+    let is_flooded = |from_us: u64| {
+        count_before(from_us + FLOOD_SLICE_US) - count_before(from_us) > max_per_second * FLOOD_SLICE_US / 1_000_000
+    };
+    for first in &background_requests {
+        let until_us = first.at_us + FLOOD_SLICES * FLOOD_SLICE_US;
+        let is_sustained = (0..FLOOD_SLICES).all(|slice| is_flooded(first.at_us + slice * FLOOD_SLICE_US));
         if is_sustained && !acquisition.fault_times().overlaps(first.at_us, until_us) {
             let breach = Breach::new(LockSymptom::Floods, acquisition.acquire, acquisition.acquire);
             // A slow machine can only lower the rate.
@@ -119,33 +123,36 @@ fn flood(acquisition: &LockAcquisition) -> Option<Breach> {
 fn activity_after_release(acquisition: &LockAcquisition) -> Option<Breach> {
     let release = acquisition.releases().find(|call| call.answer.is_some() && !call.is_error())?;
     let end_us = release.end_us();
-    let after = |symptom, at_us, seq| Breach { at_us, seq, ..Breach::new(symptom, release, release) };
+    let breach_after_release = |symptom, at_us, seq| Breach { at_us, seq, ..Breach::new(symptom, release, release) };
     // If the release found the lock gone, a report that crosses its answer is true.
-    let from_us = end_us + if release.success() == Some(false) { SETTLE_US } else { 0 };
+    let from_us = end_us + if release.reported_success() == Some(false) { SETTLE_US } else { 0 };
     if let Some(loss) = acquisition.losses.iter().find(|loss| loss.at_us >= from_us) {
-        let is_proved = release.success() == Some(true) && acquisition.is_fault_free_until(loss.at_us);
-        return Some(after(LockSymptom::ReportsLossAfterRelease, loss.at_us, loss.seq).proved_if(is_proved));
+        let is_proved = release.reported_success() == Some(true) && acquisition.is_fault_free_until(loss.at_us);
+        return Some(
+            breach_after_release(LockSymptom::ReportsLossAfterRelease, loss.at_us, loss.seq).proved_if(is_proved),
+        );
     }
-    let quiet_us = acquisition.fault_times().next_gap_us(end_us, SETTLE_US) + SETTLE_US;
-    let mut late =
+    let quiet_us = acquisition.fault_times().next_gap_start_us(end_us, SETTLE_US) + SETTLE_US;
+    let mut late_requests =
         acquisition.background_messages(quiet_us, quiet_us + 2 * acquisition.lease_us.min(micros(MAX_LEASE_MS)));
-    let message = late.find(|message| acquisition.transcript.mentions_lock(message, &release.lock))?;
+    let message = late_requests.find(|message| acquisition.transcript.mentions_lock(message, &release.lock))?;
     // After a failure, a client may repeat its clean-up or restore its watches at any time.
-    let has_failed = acquisition.was_ever_reset(message.at_us)
+    let has_failed = acquisition.had_connection_reset_by(message.at_us)
         || acquisition.process().error_replies.overlaps(acquisition.acquire.sent_us, message.at_us)
         || acquisition.fault_times().overlaps(quiet_us, message.at_us);
     (!has_failed && !acquisition.previous_may_remain)
-        .then(|| after(LockSymptom::SendsAfterRelease, message.at_us, message.seq))
+        .then(|| breach_after_release(LockSymptom::SendsAfterRelease, message.at_us, message.seq))
 }
 
 /// Finds a call that did not answer, although its link had long been healthy.
 fn hang(transcript: &Transcript, call: &LockCall) -> Option<Breach> {
     let limit_us = call.sent_us + call.wait_us();
     let finished_us = transcript.finished_us(call);
-    if finished_us <= limit_us + HANG_US {
+    if finished_us <= limit_us + HANG_TIMEOUT_US {
         return None;
     }
-    let due_us = transcript.fault_times_of(&call.replica).next_gap_us(limit_us, HANG_US) + HANG_US;
+    let due_us =
+        transcript.fault_times_of(&call.replica).next_gap_start_us(limit_us, HANG_TIMEOUT_US) + HANG_TIMEOUT_US;
     if finished_us <= due_us {
         return None;
     }
@@ -164,10 +171,9 @@ pub(super) fn wait_in_store(transcript: &Transcript, call: &LockCall, due_us: u6
     let request = transcript.messages_of(call).find(is_waiting)?;
     let mut others = transcript.all_fault_times().filter(|(replica, _)| **replica != call.replica);
     let (replica, fault_time) = others.find_map(|(replica, fault_times)| {
-        Some((
-            replica,
-            fault_times.overlapping(due_us, due_us).iter().find(|span| span.from_us < request.at_us + SETTLE_US)?,
-        ))
+        let ongoing_faults = fault_times.overlapping(due_us, due_us);
+        let fault_time = ongoing_faults.iter().find(|span| span.from_us < request.at_us + SETTLE_US)?;
+        Some((replica, fault_time))
     })?;
     Some(Breach {
         operation: LockOperation::Acquire,

@@ -4,11 +4,11 @@
 use domain::action::{Action, LinkSet, Request, StoreError};
 use domain::ids::Endpoint;
 
-use super::{GIVE_UP_MS, LONG_LEASE_MS, PROBE_MS, ScriptBuilder};
+use super::{GIVE_UP_WAIT_MS, LONG_LEASE_MS, PROBE_MS, ScriptBuilder};
 use crate::lasting::LastingCondition;
 use crate::plan::{LEASE_MS, RenewalMode};
 
-const LEASES: u64 = 10;
+const DURATION_IN_LEASES: u64 = 10;
 
 fn links_of_a(endpoints: &[Endpoint]) -> LinkSet {
     LinkSet { replica: vec!["A".to_owned()], endpoint: endpoints.to_vec() }
@@ -19,18 +19,18 @@ fn lasting_errors(links: &LinkSet) -> Action {
 }
 
 impl ScriptBuilder<'_> {
-    pub(super) fn lasting(&mut self, condition: LastingCondition, stores: &[Endpoint]) {
+    pub(super) fn play_lasting_condition(&mut self, condition: LastingCondition, stores: &[Endpoint]) {
         let links = links_of_a(stores);
         self.warm_up();
         match condition {
             LastingCondition::LongHold => {
-                self.acquire(0);
+                self.a_acquires(0);
                 self.hold_against_b();
                 self.steps.push(Action::Kill(links.replica));
                 self.check_expiry();
             }
             LastingCondition::SlowLink => {
-                self.acquire(0);
+                self.a_acquires(0);
                 // A round trip takes a twentieth of the lease.
                 self.steps.push(Action::Delay { links, ms: self.lease_ms() / 40, jitter_ms: 0 });
                 self.hold_against_b();
@@ -43,9 +43,9 @@ impl ScriptBuilder<'_> {
                 self.lose_lock(lasting_errors(&links), Action::LetGo { links, what: None })
             }
             LastingCondition::ErrorsWhileWaiting => {
-                self.acquire_long("B", PROBE_MS);
+                self.acquire_with_long_lease("B", PROBE_MS);
                 self.steps.push(lasting_errors(&links));
-                self.keep_acquiring(GIVE_UP_MS);
+                self.keep_acquiring(GIVE_UP_WAIT_MS);
                 self.steps.push(Action::LetGo { links, what: None });
                 self.release("B");
                 self.await_answer("A");
@@ -59,7 +59,7 @@ impl ScriptBuilder<'_> {
 
     /// B tries once in each lease, and keeps the lock if it gets it.
     fn hold_against_b(&mut self) {
-        for _ in 0..LEASES {
+        for _ in 0..DURATION_IN_LEASES {
             self.renew_for_a_lease();
             self.start_call("B", Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms: 0, renew: false });
         }
@@ -70,12 +70,12 @@ impl ScriptBuilder<'_> {
     /// B takes over while a fault keeps A from renewing. A client may back off for long after such an outage, so the
     /// run does not ask A to recover.
     fn lose_lock(&mut self, fault: Action, end: Action) {
-        self.acquire(0);
+        self.a_acquires(0);
         // Until its first renewal, a client may go by a fixed timeout that only a lease as short as ours makes wrong.
         self.renew_for_a_lease();
         self.steps.push(fault);
-        self.start_call("B", self.request(self.takeover_wait_ms()));
-        for _ in 0..LEASES {
+        self.start_call("B", self.acquire_request(self.takeover_wait_ms()));
+        for _ in 0..DURATION_IN_LEASES {
             self.renew_for_a_lease();
         }
         self.steps.push(end);
@@ -93,8 +93,8 @@ impl ScriptBuilder<'_> {
     fn keep_acquiring(&mut self, wait_ms: u64) {
         // The rules' limits for an answer do not shrink with the lease.
         let lease_ms = self.lease_ms().max(LEASE_MS);
-        for _ in 0..LEASES / 2 {
-            self.start_call("A", self.request(wait_ms));
+        for _ in 0..DURATION_IN_LEASES / 2 {
+            self.start_call("A", self.acquire_request(wait_ms));
             self.sleep(lease_ms * 3 / 4);
             self.start_call("A", Request::Release);
             self.sleep(lease_ms * 5 / 4);

@@ -29,14 +29,15 @@ impl Transcript {
     }
 }
 
+/// The transcript so far, and whatever has begun in the log but has not ended yet.
 #[derive(Default)]
 struct TranscriptReader<'a> {
     transcript: Transcript,
     current_processes: BTreeMap<&'a str, CurrentProcess<'a>>,
     /// The faults of links that have not ended.
     open_faults: Vec<OpenLinkFault<'a>>,
-    /// The step that is under way, and when it began.
-    step: Option<(&'a Action, u64)>,
+    /// The step that is in progress, and when it began.
+    current_step: Option<(&'a Action, u64)>,
 }
 
 /// The current process of a replica.
@@ -44,11 +45,11 @@ struct TranscriptReader<'a> {
 struct CurrentProcess<'a> {
     process: usize,
     /// The index of the unanswered call.
-    open: Option<usize>,
+    open_call: Option<usize>,
     /// For each name, the index of its latest acquire, and whether the process believes that it holds the lock.
-    acquires: BTreeMap<&'a str, (usize, bool)>,
+    latest_acquires: BTreeMap<&'a str, (usize, bool)>,
     /// The index of each unanswered request, by connection and number.
-    requests: BTreeMap<(u64, u64), usize>,
+    unanswered_requests: BTreeMap<(u64, u64), usize>,
 }
 
 struct OpenLinkFault<'a> {
@@ -78,9 +79,9 @@ impl<'a> TranscriptReader<'a> {
                 self.end_open_faults(at_us, |open_fault| open_fault.fault == Some(*fault))
             }
             Kind::Sent { attempt: None, lock, command } if own::is_session(&command.session) => {
-                self.note_lag(self.step.map_or(at_us, |(_, began_us)| began_us), at_us);
+                self.note_lag(self.current_step.map_or(at_us, |(_, began_us)| began_us), at_us);
                 match serde_json::from_str(&command.text) {
-                    Ok(Request::Cancel) => self.cancel(replica, at_us),
+                    Ok(Request::Cancel) => self.note_cancellation(replica, at_us),
                     Ok(request) => self.begin_call(replica, lock, request, event),
                     Err(_) => {}
                 }
@@ -93,7 +94,7 @@ impl<'a> TranscriptReader<'a> {
             Kind::AdapterOutput { .. } if event.source == Source::Runner => self.transcript.omits_messages = true,
             Kind::AdapterOutput { text } => self.read_output(replica, text, event),
             Kind::AdapterFailed { name, hangs: false, .. } => {
-                self.process(name).death.get_or_insert(Death { seq: event.seq, at_us, is_crash: true });
+                self.adapter_process(name).death.get_or_insert(Death { seq: event.seq, at_us, is_crash: true });
             }
             Kind::AdapterTraffic { .. } => self.read_traffic(event),
             _ => {}
@@ -108,7 +109,7 @@ impl<'a> TranscriptReader<'a> {
         })
     }
 
-    fn process(&mut self, replica: &'a str) -> &mut AdapterProcess {
+    fn adapter_process(&mut self, replica: &'a str) -> &mut AdapterProcess {
         let index = self.current_process(replica).process;
         &mut self.transcript.processes[index]
     }
@@ -128,13 +129,15 @@ impl<'a> TranscriptReader<'a> {
     }
 
     fn begin_step(&mut self, action: &'a Action, at_us: u64) {
-        self.step = Some((action, at_us));
+        self.current_step = Some((action, at_us));
         match action {
             Action::Node(NodeAction::ScriptFlush(_)) => {
                 self.transcript.script_flushes.add(at_us, at_us);
                 self.note_injected_fault(FaultKind::ScriptsForgotten, "", at_us, None);
             }
-            Action::Heal { links, drop: true } => links.replica.iter().for_each(|name| self.reset(name, at_us)),
+            Action::Heal { links, drop: true } => {
+                links.replica.iter().for_each(|name| self.note_connection_reset(name, at_us))
+            }
             Action::ErrorReply { links, lasts: true, .. } => {
                 for replica in &links.replica {
                     for &endpoint in &links.endpoint {
@@ -152,7 +155,7 @@ impl<'a> TranscriptReader<'a> {
             }
             Action::Start(names) => {
                 for name in names {
-                    if self.process(name).death.is_some() {
+                    if self.adapter_process(name).death.is_some() {
                         self.current_processes.remove(name.as_str());
                     }
                 }
@@ -173,7 +176,7 @@ impl<'a> TranscriptReader<'a> {
 
     fn end_step(&mut self, at_us: u64) {
         self.transcript.end_us = at_us;
-        match self.step.take() {
+        match self.current_step.take() {
             Some((Action::Wait(Wait::Ms(ms)), began_us)) => self.note_lag(began_us + micros(*ms), at_us),
             Some((Action::LetGo { links, what: None }, _)) => {
                 let links = links.each();
@@ -186,8 +189,8 @@ impl<'a> TranscriptReader<'a> {
         }
     }
 
-    fn reset(&mut self, replica: &'a str, at_us: u64) {
-        self.process(replica).resets.add(at_us, at_us);
+    fn note_connection_reset(&mut self, replica: &'a str, at_us: u64) {
+        self.adapter_process(replica).resets.add(at_us, at_us);
         self.note_fault_time(replica, at_us, at_us);
         // A script cuts a link for a moment in order to reset it.
         let injected_faults = &mut self.transcript.injected_faults;
@@ -200,7 +203,7 @@ impl<'a> TranscriptReader<'a> {
     fn begin_fault(&mut self, fault: u32, what: &'a Fault, event: &Event) {
         let at_us = event.at_us;
         // A fault may act before it is logged.
-        let requested_us = match self.step {
+        let requested_us = match self.current_step {
             Some((Action::Kill(_) | Action::Cut(_) | Action::Hold { .. } | Action::Delay { .. }, began_us)) => began_us,
             _ => at_us,
         };
@@ -214,18 +217,15 @@ impl<'a> TranscriptReader<'a> {
         };
         match what {
             Fault::Cut { replica, endpoint } => {
-                if !self
-                    .open_faults
-                    .iter()
-                    .any(|open_fault| open_fault.replica == replica && open_fault.state == LinkState::Cut)
-                {
+                if !self.has_open_fault(replica, LinkState::Cut) {
                     self.note_injected_fault(FaultKind::Cut, replica, at_us, None);
                 }
                 self.open_faults.push(open_fault(replica.as_str(), *endpoint, LinkState::Cut, Some(requested_us)));
             }
             Fault::Hold { replica, endpoint, direction } => {
                 // A hold also catches a request that is already under way, and the log does not mark that one.
-                let is_busy = self.transcript.omits_messages || !self.current_process(replica).requests.is_empty();
+                let is_busy =
+                    self.transcript.omits_messages || !self.current_process(replica).unanswered_requests.is_empty();
                 self.open_faults.push(open_fault(
                     replica.as_str(),
                     *endpoint,
@@ -235,8 +235,7 @@ impl<'a> TranscriptReader<'a> {
             }
             Fault::Delay { replica, endpoint, ms, jitter_ms } => {
                 let state = LinkState::Slow { round_trip_us: 2 * (micros(*ms) + micros(*jitter_ms)) };
-                if !self.open_faults.iter().any(|open_fault| open_fault.replica == replica && open_fault.state == state)
-                {
+                if !self.has_open_fault(replica, state) {
                     self.note_injected_fault(FaultKind::SlowLink, replica, at_us, None);
                 }
                 self.open_faults.push(open_fault(replica.as_str(), *endpoint, state, Some(requested_us)));
@@ -250,14 +249,15 @@ impl<'a> TranscriptReader<'a> {
                         open_fault.from_us.get_or_insert(at_us);
                     }
                 }
-                self.process(replica).error_replies.add(at_us, at_us);
+                self.adapter_process(replica).error_replies.add(at_us, at_us);
                 self.note_fault_time(replica, at_us, at_us);
                 let mut messages = self.transcript.messages.iter();
-                let struck = messages.rposition(|message| message.replica == *replica && message.to == *endpoint);
-                self.note_injected_fault(FaultKind::ErrorReply, replica, at_us, struck);
+                let struck_message =
+                    messages.rposition(|message| message.replica == *replica && message.to == *endpoint);
+                self.note_injected_fault(FaultKind::ErrorReply, replica, at_us, struck_message);
             }
             Fault::Kill { process: ProcessName::Replica(replica) } => {
-                self.process(replica).death.get_or_insert(Death {
+                self.adapter_process(replica).death.get_or_insert(Death {
                     seq: event.seq,
                     at_us: requested_us,
                     is_crash: false,
@@ -268,8 +268,12 @@ impl<'a> TranscriptReader<'a> {
         }
     }
 
-    fn end_open_faults(&mut self, at_us: u64, ends: impl Fn(&OpenLinkFault) -> bool) {
-        let ended: Vec<OpenLinkFault> = self.open_faults.extract_if(.., |open_fault| ends(open_fault)).collect();
+    fn has_open_fault(&self, replica: &str, state: LinkState) -> bool {
+        self.open_faults.iter().any(|open_fault| open_fault.replica == replica && open_fault.state == state)
+    }
+
+    fn end_open_faults(&mut self, at_us: u64, has_ended: impl Fn(&OpenLinkFault) -> bool) {
+        let ended: Vec<OpenLinkFault> = self.open_faults.extract_if(.., |open_fault| has_ended(open_fault)).collect();
         for OpenLinkFault { replica, endpoint, state, from_us, .. } in ended {
             let Some(from_us) = from_us else { continue };
             let until_us = match state {
@@ -278,7 +282,7 @@ impl<'a> TranscriptReader<'a> {
                 _ => at_us,
             };
             if state == LinkState::Failing {
-                self.process(replica).error_replies.add(from_us, until_us);
+                self.adapter_process(replica).error_replies.add(from_us, until_us);
             }
             self.note_fault_time(replica, from_us, until_us);
             self.transcript.link_faults.push(LinkFault {
@@ -291,8 +295,8 @@ impl<'a> TranscriptReader<'a> {
         }
     }
 
-    fn cancel(&mut self, replica: &'a str, at_us: u64) {
-        let Some(index) = self.current_process(replica).open else { return };
+    fn note_cancellation(&mut self, replica: &'a str, at_us: u64) {
+        let Some(index) = self.current_process(replica).open_call else { return };
         self.transcript.calls[index].was_cancelled = true;
         // A client may close its connection to cancel, which concerns its other locks too.
         self.note_fault_time(replica, at_us, at_us);
@@ -302,10 +306,10 @@ impl<'a> TranscriptReader<'a> {
     fn begin_call(&mut self, replica: &'a str, lock: &'a str, request: Request, event: &Event) {
         let index = self.transcript.calls.len();
         let current = self.current_process(replica);
-        current.open = Some(index);
+        current.open_call = Some(index);
         match request {
-            Request::Acquire { .. } => _ = current.acquires.insert(lock, (index, false)),
-            Request::Release => _ = current.acquires.entry(lock).and_modify(|(_, holds)| *holds = false),
+            Request::Acquire { .. } => _ = current.latest_acquires.insert(lock, (index, false)),
+            Request::Release => _ = current.latest_acquires.entry(lock).and_modify(|(_, holds)| *holds = false),
             Request::Renew { .. } | Request::Cancel => {}
         }
         let process = current.process;
@@ -326,9 +330,9 @@ impl<'a> TranscriptReader<'a> {
 
     fn end_call(&mut self, replica: &str, answer: CallAnswer) {
         let Some(current) = self.current_processes.get_mut(replica) else { return };
-        let Some(index) = current.open.take() else { return };
+        let Some(index) = current.open_call.take() else { return };
         let call = &mut self.transcript.calls[index];
-        if let Some((_, holds)) = current.acquires.get_mut(call.lock.as_str()).filter(|_| call.is_acquire()) {
+        if let Some((_, holds)) = current.latest_acquires.get_mut(call.lock.as_str()).filter(|_| call.is_acquire()) {
             *holds = answer.reply.success == Some(true);
         }
         call.answer = Some(answer);
@@ -341,13 +345,13 @@ impl<'a> TranscriptReader<'a> {
                 OutputLine { replica: replica.to_owned(), seq: event.seq, at_us: event.at_us, text: text.to_owned() };
             return self.transcript.output.push(line);
         };
-        let CurrentProcess { acquires, open, .. } = self.current_process(replica);
+        let CurrentProcess { latest_acquires, open_call, .. } = self.current_process(replica);
         let mut lost: Vec<&(usize, bool)> = match &loss.lock {
-            Some(lock) => acquires.get(lock.as_str()).into_iter().collect(),
-            None => acquires.values().filter(|(index, holds)| *holds || *open == Some(*index)).collect(),
+            Some(lock) => latest_acquires.get(lock.as_str()).into_iter().collect(),
+            None => latest_acquires.values().filter(|(index, holds)| *holds || *open_call == Some(*index)).collect(),
         };
         if lost.is_empty() && loss.lock.is_none() {
-            lost.extend(acquires.values().max());
+            lost.extend(latest_acquires.values().max());
         }
         let losses: Vec<LossReport> = lost
             .iter()
@@ -365,13 +369,13 @@ impl<'a> TranscriptReader<'a> {
         let index = self.transcript.messages.len();
         let current = self.current_process(replica);
         if *direction == Direction::Reply {
-            if let Some(index) = current.requests.remove(&(*connection, *nth)) {
+            if let Some(index) = current.unanswered_requests.remove(&(*connection, *nth)) {
                 self.transcript.messages[index].reply = Some((event.at_us, text.clone()));
             }
             return;
         }
-        current.requests.insert((*connection, *nth), index);
-        let call = current.open;
+        current.unanswered_requests.insert((*connection, *nth), index);
+        let call = current.open_call;
         if let Some(call) = call {
             self.transcript.calls[call].messages.push(index);
         }

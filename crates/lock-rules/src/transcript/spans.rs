@@ -2,7 +2,7 @@
 
 use super::NEVER;
 
-/// Both ends belong to it, so a moment is a span too.
+/// A closed interval of time. Both ends belong to it, so a single moment is a span too.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TimeSpan {
     pub from_us: u64,
@@ -26,13 +26,13 @@ impl TimeSpans {
     }
 
     /// The spans that are not over before `from_us`.
-    pub fn since(&self, from_us: u64) -> &[TimeSpan] {
+    pub fn ending_at_or_after(&self, from_us: u64) -> &[TimeSpan] {
         &self.0[self.0.partition_point(|span| span.until_us < from_us)..]
     }
 
     /// The spans that overlap the given time.
     pub fn overlapping(&self, from_us: u64, until_us: u64) -> &[TimeSpan] {
-        let later = self.since(from_us);
+        let later = self.ending_at_or_after(from_us);
         &later[..later.partition_point(|span| span.from_us <= until_us)]
     }
 
@@ -42,13 +42,13 @@ impl TimeSpans {
 
     /// The first moment of the set at or after `from_us`.
     pub fn next_us(&self, from_us: u64) -> u64 {
-        self.since(from_us).first().map_or(NEVER, |span| span.from_us.max(from_us))
+        self.ending_at_or_after(from_us).first().map_or(NEVER, |span| span.from_us.max(from_us))
     }
 
-    /// The start of the first gap at or after `from_us` that is longer than `length_us`.
-    pub fn next_gap_us(&self, mut from_us: u64, length_us: u64) -> u64 {
-        for span in self.since(from_us) {
-            if span.from_us > from_us + length_us {
+    /// The start of the first gap at or after `from_us` that is longer than `min_length_us`.
+    pub fn next_gap_start_us(&self, mut from_us: u64, min_length_us: u64) -> u64 {
+        for span in self.ending_at_or_after(from_us) {
+            if span.from_us > from_us + min_length_us {
                 break;
             }
             from_us = span.until_us;
