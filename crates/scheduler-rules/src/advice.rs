@@ -1,5 +1,7 @@
 //! Sums up the verdicts of an application: what held, what to change first, and whether an idempotency key
 //! would have helped. A change is advised only for a [`FailureCause`] that a log has shown.
+//!
+//! A *trial* is the run of the application under one fault, or the healthy run, which has none.
 
 mod changes;
 
@@ -10,27 +12,27 @@ use domain::application::{Profile, ReportSection, Trial};
 use domain::outcome::TickOutcome;
 
 use crate::verdict::{AppRunResult, AppVerdict, EarlyJobs, FailureCause, FindingKind};
-use crate::wording::{capitalised, listed};
+use crate::wording::{capitalised, join_with_and};
 
-const MISSING: [FindingKind; 3] = [FindingKind::Lost, FindingKind::Skipped, FindingKind::Gap];
+const MISSED_TICK_KINDS: [FindingKind; 3] = [FindingKind::Lost, FindingKind::Skipped, FindingKind::Gap];
 
-pub(crate) const ONE_REPLICA: &str = "With one replica, the old and the new process never ran side by side, as with \
+pub(crate) const ONE_REPLICA_NOTE: &str = "With one replica, the old and the new process never ran side by side, as with \
      Kubernetes' `Recreate`. An ordinary rollout starts the new pod before it stops the old one, so it needs the test \
      with `--replicas 2`.";
 
-pub(crate) const ONE_HOST: &str = "The replicas of this test share a host name and differ in their process ids, whereas \
+pub(crate) const SHARED_HOST_NOTE: &str = "The replicas of this test share a host name and differ in their process ids, whereas \
      pods usually differ in their host names and share a process id. An owner's name that is made from either can work \
      here and fail there, or the other way round.";
 
-const BY_ARRIVAL: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
+const TICK_BY_ARRIVAL_NOTE: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
      tick. A correct retry in a later period then looks like one lost tick and one that was paid twice.";
 
-const LONG_JOB: &str = "As long as a long job holds its lock, the replicas skip the ticks that come due. That is the \
+const LONG_JOB_NOTE: &str = "As long as a long job holds its lock, the replicas skip the ticks that come due. That is the \
      price of never running two jobs at once, unless the job makes up for those ticks.";
 
-const UNCHECKED: &str = "The run without a fault was inconclusive, so the period and the keys were not checked. These results may be wrong.";
+const UNCHECKED_SETUP_NOTE: &str = "The run without a fault was inconclusive, so the period and the keys were not checked. These results may be wrong.";
 
-const THOROUGH: &str = "No single request to the store was made to fail or stall, although one such error stops some \
+const TRY_THOROUGH_NOTE: &str = "No single request to the store was made to fail or stall, although one such error stops some \
     schedulers for good. `--thorough` adds that, as request-fails and request-stalls.";
 
 /// What all runs come to. It is empty if nothing was measured.
@@ -49,19 +51,19 @@ impl AppAdvice {
         if measured.0.is_empty() {
             return AppAdvice::default();
         }
-        let mut opening = vec![measured.runs_passed()];
+        let mut opening = vec![measured.pass_count_sentence()];
         if replicas == 1 {
-            opening.push(ONE_REPLICA.to_owned());
+            opening.push(ONE_REPLICA_NOTE.to_owned());
         }
         opening.extend(measured.findings(lab_url));
         if !measured.0.values().any(|verdict| verdict.first_cause.is_some_and(FailureCause::is_wrong_release)) {
             opening.extend(verdicts.values().find_map(|verdict| verdict.wrong_release.clone()));
         }
         opening.extend(measured.lasting_harm());
-        let early = verdicts.values().filter_map(|verdict| verdict.early).reduce(EarlyJobs::plus);
+        let early = verdicts.values().filter_map(|verdict| verdict.early).reduce(EarlyJobs::merge);
         opening.extend(early.map(|early| early.to_string()));
         if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(FindingKind::Inconclusive)) {
-            opening.push(UNCHECKED.to_owned());
+            opening.push(UNCHECKED_SETUP_NOTE.to_owned());
         } else if verdicts.values().any(|verdict| verdict.has(FindingKind::Inconclusive)) {
             opening.push(format!(
                 "Some faults have no result. They are listed under \"{}\".",
@@ -70,9 +72,9 @@ impl AppAdvice {
         }
         let mut notes = notes(verdicts, &measured);
         if !profile.store.of_the_lab().is_empty() && !Trial::THOROUGH.iter().any(|trial| verdicts.contains_key(trial)) {
-            notes.push(THOROUGH.to_owned());
+            notes.push(TRY_THOROUGH_NOTE.to_owned());
         }
-        notes.extend((replicas > 1).then(|| ONE_HOST.to_owned()));
+        notes.extend((replicas > 1).then(|| SHARED_HOST_NOTE.to_owned()));
         AppAdvice { opening, notes }
     }
 
@@ -88,26 +90,27 @@ fn notes(verdicts: &BTreeMap<Trial, AppVerdict>, measured: &MeasuredVerdicts) ->
     let mut sentences = Vec::from_iter(measured.guarantee());
     sentences.extend(measured.trade_off());
     if verdicts.get(&Trial::LongJob).is_some_and(|long| long.causes.contains(&FailureCause::NotMadeUp)) {
-        sentences.push(LONG_JOB.to_owned());
+        sentences.push(LONG_JOB_NOTE.to_owned());
     }
-    let never_back = measured.faults_where(|verdict| !verdict.never_back.is_empty());
+    let never_back = measured.fault_names_where(|verdict| !verdict.never_back.is_empty());
     sentences.extend(never_back.map(|names| format!("A replica never came back under {names}.")));
-    sentences.extend(measured.idempotency());
-    let may_be_retry =
-        |verdict: &AppVerdict| verdict.has(FindingKind::Twice) && MISSING.iter().any(|kind| verdict.has(*kind));
+    sentences.extend(measured.idempotency_key_note());
+    let may_be_retry = |verdict: &AppVerdict| {
+        verdict.has(FindingKind::Twice) && MISSED_TICK_KINDS.iter().any(|kind| verdict.has(*kind))
+    };
     if measured.0.values().any(|verdict| verdict.is_by_arrival && may_be_retry(verdict)) {
-        sentences.push(BY_ARRIVAL.to_owned());
+        sentences.push(TICK_BY_ARRIVAL_NOTE.to_owned());
     }
-    let in_part = measured.faults_where(|verdict| verdict.untried > 0);
-    sentences.extend(in_part.map(|names| format!("Some strikes of {names} were left out.")));
-    let is_open = |trial: &Trial| match verdicts.get(trial) {
+    let partly_tried_faults = measured.fault_names_where(|verdict| verdict.untried > 0);
+    sentences.extend(partly_tried_faults.map(|names| format!("Some strikes of {names} were left out.")));
+    let lacks_result = |trial: &Trial| match verdicts.get(trial) {
         Some(verdict) => verdict.has(FindingKind::Inconclusive),
         // The healthy run always takes place, and is left out only if it went well.
         None => *trial != Trial::Healthy && Trial::ALL.contains(trial),
     };
-    let open = listed(Trial::every().filter(is_open).map(|trial| trial.name()));
-    if !open.is_empty() {
-        sentences.push(format!("This says nothing about {open}."));
+    let faults_without_result = join_with_and(Trial::every().filter(lacks_result).map(|trial| trial.name()));
+    if !faults_without_result.is_empty() {
+        sentences.push(format!("This says nothing about {faults_without_result}."));
     }
     sentences
 }
@@ -125,7 +128,7 @@ pub fn remedy(verdict: &AppVerdict, lab_url: &str) -> Option<String> {
         return Some(capitalised(changes::fix_for(cause, verdict)));
     }
     let repeated = verdict.ticks.iter().find(|tick| tick.payments.len() > 1);
-    let answers = match (verdict.result(), repeated.map(|tick| &tick.payments[..])) {
+    let diagnose_query = match (verdict.result(), repeated.map(|tick| &tick.payments[..])) {
         (AppRunResult::Failed(TickOutcome::Twice), Some([one, .., other]))
             if one.attempt.replica != other.attempt.replica =>
         {
@@ -137,7 +140,7 @@ pub fn remedy(verdict: &AppVerdict, lab_url: &str) -> Option<String> {
         _ => return None,
     };
     Some(format!(
-        "The log does not show why. These questions help to find the cause: {lab_url}/diagnose?symptom={answers}"
+        "The log does not show why. These questions help to find the cause: {lab_url}/diagnose?symptom={diagnose_query}"
     ))
 }
 
@@ -171,37 +174,37 @@ struct MeasuredVerdicts<'a>(BTreeMap<&'a Trial, &'a AppVerdict>);
 
 impl MeasuredVerdicts<'_> {
     /// The names of the faults whose verdict has one of these kinds of findings. `None` if there is no such fault.
-    fn faults_with(&self, kinds: &[FindingKind]) -> Option<String> {
-        self.faults_where(|verdict| kinds.iter().any(|kind| verdict.has(*kind)))
+    fn fault_names_with(&self, kinds: &[FindingKind]) -> Option<String> {
+        self.fault_names_where(|verdict| kinds.iter().any(|kind| verdict.has(*kind)))
     }
 
-    fn faults_where(&self, holds: impl Fn(&AppVerdict) -> bool) -> Option<String> {
+    fn fault_names_where(&self, predicate: impl Fn(&AppVerdict) -> bool) -> Option<String> {
         let found = self.0.iter().filter(|(_, verdict)| holds(verdict));
-        Some(listed(found.map(|(trial, _)| trial.name()))).filter(|names| !names.is_empty())
+        Some(join_with_and(found.map(|(trial, _)| trial.name()))).filter(|names| !names.is_empty())
     }
 
     fn lasting_harm(&self) -> Vec<String> {
         let mut sentences = Vec::new();
-        if let Some(names) = self.faults_with(&[FindingKind::Stopped]) {
+        if let Some(names) = self.fault_names_with(&[FindingKind::Stopped]) {
             sentences.push(format!("The schedule stopped under {names}, and the job did not run again."));
         }
-        if let Some(names) = self.faults_where(|verdict| verdict.causes.contains(&FailureCause::EndlessRepeats)) {
+        if let Some(names) = self.fault_names_where(|verdict| verdict.causes.contains(&FailureCause::EndlessRepeats)) {
             sentences.push(format!("Under {names}, the repeats never ended, although the fault was over."));
         }
         sentences
     }
 
     /// When the job repeated, as in "under pause and cut".
-    fn repeats(&self) -> Option<String> {
+    fn when_repeated(&self) -> Option<String> {
         let at_start = self.0.values().any(|verdict| verdict.repeated_during_start);
-        let under = self.faults_with(&[FindingKind::Twice]).map(|names| format!("under {names}"));
-        under.or(at_start.then(|| "while the replicas started".to_owned()))
+        let under_faults = self.fault_names_with(&[FindingKind::Twice]).map(|names| format!("under {names}"));
+        under_faults.or(at_start.then(|| "while the replicas started".to_owned()))
     }
 
     fn guarantee(&self) -> Option<String> {
-        let has_stopped = self.faults_with(&[FindingKind::Stopped]).is_some();
+        let has_stopped = self.fault_names_with(&[FindingKind::Stopped]).is_some();
         let has_baseline_harm = self.0.values().flat_map(|verdict| &verdict.ticks).any(|tick| tick.payments.len() != 1);
-        Some(match (self.repeats(), self.faults_with(&MISSING)) {
+        Some(match (self.when_repeated(), self.fault_names_with(&MISSED_TICK_KINDS)) {
             (None, None)
                 if has_stopped || self.0.values().any(|verdict| verdict.is_under_load && !verdict.is_good()) =>
             {
@@ -210,7 +213,7 @@ impl MeasuredVerdicts<'_> {
             (None, None) if has_baseline_harm => {
                 "In these runs, no disturbed request did harm of its own, but a plain restart or kill did.".to_owned()
             }
-            (None, None) => match self.faults_with(&[FindingKind::Overlap]) {
+            (None, None) => match self.fault_names_with(&[FindingKind::Overlap]) {
                 Some(names) => {
                     format!("In these runs, every tick was paid exactly once, but jobs overlapped under {names}.")
                 }
@@ -231,26 +234,31 @@ impl MeasuredVerdicts<'_> {
 
     /// Tells what any scheduler of this design does from a bug. A scheduler may retry after some faults only.
     fn trade_off(&self) -> Option<String> {
-        let under = |cause| {
-            let usual = self.0.iter().filter(|(trial, verdict)| {
+        let faults_caused_by = |cause| {
+            let by_design = self.0.iter().filter(|(trial, verdict)| {
                 verdict.section(***trial) == ReportSection::Design && verdict.first_cause == Some(cause)
             });
-            listed(usual.map(|(trial, _)| trial.name()))
+            join_with_and(by_design.map(|(trial, _)| trial.name()))
         };
-        Some(match (under(FailureCause::Retried).as_str(), under(FailureCause::NotRetried).as_str()) {
-            ("", "") => return None,
-            (twice, "") => format!("The repeats under {twice} are the price of retrying after such a fault."),
-            ("", lost) => format!("The lost ticks under {lost} are the price of not retrying after such a fault."),
-            (twice, lost) => format!(
-                "The job is retried after some faults only. Retrying costs the repeats under {twice}, and not retrying \
+        Some(
+            match (
+                faults_caused_by(FailureCause::Retried).as_str(),
+                faults_caused_by(FailureCause::NotRetried).as_str(),
+            ) {
+                ("", "") => return None,
+                (twice, "") => format!("The repeats under {twice} are the price of retrying after such a fault."),
+                ("", lost) => format!("The lost ticks under {lost} are the price of not retrying after such a fault."),
+                (twice, lost) => format!(
+                    "The job is retried after some faults only. Retrying costs the repeats under {twice}, and not retrying \
                  costs the lost ticks under {lost}."
-            ),
-        })
+                ),
+            },
+        )
     }
 
-    fn runs_passed(&self) -> String {
+    fn pass_count_sentence(&self) -> String {
         let passed = self.0.values().filter(|verdict| verdict.is_good()).count();
-        match (self.faults_where(AppVerdict::is_good), self.0.len()) {
+        match (self.fault_names_where(AppVerdict::is_good), self.0.len()) {
             (None, 1) => "The job did not pass.".to_owned(),
             (None, _) => "None of these runs passed.".to_owned(),
             (Some(name), 1) => format!("The job passed under {name}."),
@@ -268,24 +276,25 @@ impl MeasuredVerdicts<'_> {
         });
         let Some(&(trial, first)) = failed.first() else { return Vec::new() };
         // The first cause may be that of an overlap beside worse harm.
-        let shown = first.kinds.iter().position(|kind| *kind == FindingKind::Overlap).unwrap_or(0) + 1;
-        let seen: Vec<&str> = first.sentences.iter().take(shown).chain(&first.evidence).map(String::as_str).collect();
+        let sentence_count = first.kinds.iter().position(|kind| *kind == FindingKind::Overlap).unwrap_or(0) + 1;
+        let observations: Vec<&str> =
+            first.sentences.iter().take(sentence_count).chain(&first.evidence).map(String::as_str).collect();
         let mut sentences = vec![format!(
             "The most important finding is under {} ({}). {}",
             trial.name(),
             trial.title(),
-            seen.join(" ")
+            observations.join(" ")
         )];
         if first.first_cause.is_none() {
             sentences.extend(remedy(first, lab_url));
         }
-        let mut advised = BTreeSet::new();
+        let mut advised_causes = BTreeSet::new();
         for (nth, (trial, verdict)) in failed.into_iter().enumerate() {
             let Some(cause) = verdict.first_cause else { continue };
-            if (advised.is_empty() || FixPriority::of(trial, verdict) <= FixPriority::RareButLasting)
-                && advised.insert(cause)
+            if (advised_causes.is_empty() || FixPriority::of(trial, verdict) <= FixPriority::RareButLasting)
+                && advised_causes.insert(cause)
             {
-                let names = self.faults_where(|other| other.first_cause == Some(cause)).unwrap_or_default();
+                let names = self.fault_names_where(|other| other.first_cause == Some(cause)).unwrap_or_default();
                 let change = changes::fix_for(cause, verdict);
                 // The evidence of the first finding stands above its change.
                 sentences.push(if nth == 0 {
@@ -299,20 +308,20 @@ impl MeasuredVerdicts<'_> {
         sentences
     }
 
-    fn idempotency(&self) -> Option<String> {
-        if let Some(names) = self.faults_where(|verdict| verdict.causes.contains(&FailureCause::OtherKey)) {
+    fn idempotency_key_note(&self) -> Option<String> {
+        if let Some(names) = self.fault_names_where(|verdict| verdict.causes.contains(&FailureCause::OtherKey)) {
             return Some(format!("The idempotency key did not help under {names}, as the repeat had another key."));
         }
-        if let Some(names) = self.faults_where(|verdict| verdict.causes.contains(&FailureCause::KeysDiffer)) {
+        if let Some(names) = self.fault_names_where(|verdict| verdict.causes.contains(&FailureCause::KeysDiffer)) {
             return Some(format!("The idempotency key would not have stopped a repeat under {names}."));
         }
-        if let Some(names) = self.faults_where(would_key_help) {
+        if let Some(names) = self.fault_names_where(would_key_help) {
             return Some(format!("An idempotency key would have let the bank ignore the repeats under {names}."));
         }
-        if self.repeats().is_some() || self.0.values().all(|verdict| verdict.pays_by_rows) {
+        if self.when_repeated().is_some() || self.0.values().all(|verdict| verdict.pays_by_rows) {
             return None;
         }
-        Some(if let Some(names) = self.faults_where(|verdict| verdict.refused > 0) {
+        Some(if let Some(names) = self.fault_names_where(|verdict| verdict.refused > 0) {
             format!("The idempotency key let the bank ignore repeats under {names}.")
         } else if self.0.values().any(|verdict| verdict.sends_idempotency_key) {
             "The job sends an idempotency key, but these runs did not need it.".to_owned()

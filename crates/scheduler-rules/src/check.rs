@@ -8,11 +8,11 @@ use domain::application::{AppProblem, Profile, Store, StoreSet, TickNaming, Tria
 use domain::event::EndReason;
 
 use crate::history::{ClaimReply, History, JobExecution, StoreRequest};
-use crate::wording::{listed, quoted, seconds};
+use crate::wording::{join_with_and, quoted, seconds};
 use crate::{load, verdict};
 
 /// A `slot` this long before the run is no backlog. Time zones differ by half an hour or more.
-const OTHER_ZONE_MS: i64 = 25 * 60_000;
+const WRONG_TIME_ZONE_MS: i64 = 25 * 60_000;
 
 /// Describes the first flaw that the run shows, with its remedy.
 pub fn flaw(history: &History) -> Option<String> {
@@ -23,7 +23,7 @@ pub fn flaw(history: &History) -> Option<String> {
         return Some(text.clone());
     }
     if history.bypasses_links() {
-        return Some(bypass(history));
+        return Some(explain_bypassed_links(history));
     }
     // A run that was disturbed or broken off says nothing about what the application fails to do.
     if history.lab_problem.is_some() || matches!(history.ended, None | Some(EndReason::Interrupted)) {
@@ -32,17 +32,20 @@ pub fn flaw(history: &History) -> Option<String> {
     if always_refused(history).is_some() {
         return None;
     }
-    let Some(judging_began_ms) = history.judging_began_ms() else { return Some(never_runs(history)) };
-    if let Some(flaw) = other_zone(history) {
+    let Some(judging_began_ms) = history.judging_began_ms() else { return Some(explain_never_runs(history)) };
+    if let Some(flaw) = wrong_time_zone_flaw(history) {
         return Some(flaw);
     }
-    let of_kind =
+    let problem_text =
         |kind| history.app_problems.iter().find(|(app_problem, _)| *app_problem == kind).map(|(_, text)| text.clone());
     if history.trial != Trial::Healthy {
         return None;
     }
-    let period = other_period(history, judging_began_ms).filter(|_| period_under_load(history).is_none());
-    of_kind(AppProblem::KeyReused).or_else(|| constant_key(history)).or_else(|| always_early(history)).or(period)
+    let period_flaw = wrong_period_flaw(history, judging_began_ms).filter(|_| period_under_load(history).is_none());
+    problem_text(AppProblem::KeyReused)
+        .or_else(|| constant_key_flaw(history))
+        .or_else(|| always_early_flaw(history))
+        .or(period_flaw)
 }
 
 /// The requests of a healthy run in which no job began, if a replica asked for a lock once in each period and the store
@@ -52,35 +55,37 @@ pub(crate) fn always_refused(history: &History) -> Option<Vec<&StoreRequest>> {
     if history.trial != Trial::Healthy || !is_over || !history.jobs().is_empty() {
         return None;
     }
-    let is_refused = |request: &&StoreRequest| request.claim() == Some(ClaimReply::Refused);
+    let is_refused = |request: &&StoreRequest| request.claim_reply() == Some(ClaimReply::Refused);
     let last = history.requests.iter().rfind(is_refused)?;
     let pattern = last.pattern();
-    let alike: Vec<&StoreRequest> =
-        history.requests.iter().filter(|one| one.reply.is_some() && one.pattern() == pattern).collect();
-    (comes_every_period(history, last) && alike.iter().all(is_refused)).then_some(alike)
+    let similar_requests: Vec<&StoreRequest> =
+        history.requests.iter().filter(|request| request.reply.is_some() && request.pattern() == pattern).collect();
+    (comes_every_period(history, last) && similar_requests.iter().all(is_refused)).then_some(similar_requests)
 }
 
 /// A request for a lock in a period without a job, which the store refused although it had granted an earlier one.
-fn still_locked(history: &History) -> Option<&StoreRequest> {
+fn refusal_by_leftover_lock(history: &History) -> Option<&StoreRequest> {
     let half_ms = history.profile.period_ms() / 2;
     let jobs = history.jobs();
     let refused = history.requests_in(jobs.first()?.began_ms..history.now_ms - half_ms).find(|request| {
-        request.claim() == Some(ClaimReply::Refused)
+        request.claim_reply() == Some(ClaimReply::Refused)
             && jobs.iter().all(|job| (job.began_ms - request.at_ms).abs() > half_ms)
     })?;
-    let was_granted = |one: &StoreRequest| one.claim() == Some(ClaimReply::Granted) && one.asks_like(refused);
+    let was_granted =
+        |request: &StoreRequest| request.claim_reply() == Some(ClaimReply::Granted) && request.is_same_kind_as(refused);
     (history.requests_in(..refused.at_ms).any(was_granted) && comes_every_period(history, refused)).then_some(refused)
 }
 
 /// Tells the request of a timer from that of a poll.
 fn comes_every_period(history: &History, request: &StoreRequest) -> bool {
     let period_ms = history.profile.period_ms();
-    let alike = history.requests.iter().filter(|one| one.replica == request.replica && one.asks_like(request));
-    let mut alike: Vec<&StoreRequest> = alike.collect();
+    let similar_requests =
+        history.requests.iter().filter(|other| other.replica == request.replica && other.is_same_kind_as(request));
+    let mut similar_requests: Vec<&StoreRequest> = similar_requests.collect();
     // One try may consist of an insert and an update.
-    alike
+    similar_requests
         .dedup_by(|later, earlier| later.at_ms - earlier.at_ms < period_ms / 4 && later.pattern() != earlier.pattern());
-    let times_ms: Vec<i64> = alike.iter().map(|one| one.at_ms).collect();
+    let times_ms: Vec<i64> = similar_requests.iter().map(|other| other.at_ms).collect();
     times_ms.len() > 2 && times_ms.windows(2).all(|pair| (pair[1] - pair[0] - period_ms).abs() < period_ms / 4)
 }
 
@@ -88,7 +93,7 @@ fn comes_every_period(history: &History, request: &StoreRequest) -> bool {
 pub(crate) fn period_under_load(history: &History) -> Option<String> {
     let judging_began_ms = history.judging_began_ms().filter(|_| history.trial == Trial::Healthy)?;
     let load = load::starvation(history, judging_began_ms, history.now_ms)?;
-    other_period(history, judging_began_ms).map(|_| format!("The job did not keep to `period_s`. {load}"))
+    wrong_period_flaw(history, judging_began_ms).map(|_| format!("The job did not keep to `period_s`. {load}"))
 }
 
 /// Lists what the run has shown to work.
@@ -99,7 +104,7 @@ pub fn passed(history: &History) -> Vec<String> {
     let mut lines = vec!["The application starts, and its job calls the bank.".to_owned()];
     let used = used_stores(history);
     if !used.is_empty() && !history.bypasses_links() {
-        lines.push(format!("It reaches {} through the lab's links.", in_words(used)));
+        lines.push(format!("It reaches {} through the lab's links.", store_names(used)));
     }
     if history.ended == Some(EndReason::Done) && flaw(history).is_none() {
         lines.push(format!("The job runs every {}.", seconds(profile.period_ms())));
@@ -121,24 +126,24 @@ pub fn warnings(history: &History) -> Vec<String> {
     if history.bypasses_links() {
         return warnings;
     }
-    let named = history.profile.store;
+    let declared = history.profile.store;
     let used = used_stores(history);
-    let unnamed: StoreSet = used.iter().filter(|store| !named.contains(*store)).collect();
-    if !unnamed.is_empty() {
+    let undeclared: StoreSet = used.iter().filter(|store| !declared.contains(*store)).collect();
+    if !undeclared.is_empty() {
         warnings.push(format!(
             "The application uses {0}, but `store` does not name it, so no fault restarts, empties or fails over {0}. \
              Write {1}.",
-            in_words(unnamed),
-            as_setting(named.iter().chain(used.iter()).collect())
+            store_names(undeclared),
+            as_setting(declared.iter().chain(used.iter()).collect())
         ));
     }
-    let unused: StoreSet = named.iter().filter(|store| !used.contains(*store)).collect();
+    let unused: StoreSet = declared.iter().filter(|store| !used.contains(*store)).collect();
     if !unused.is_empty() && history.ended == Some(EndReason::Done) {
         warnings.push(format!(
             "No request reached {}, although `store` names it. The application may be using one of your own. Let it \
              take the address from {}.",
-            in_words(unused),
-            variables(unused)
+            store_names(unused),
+            address_variables(unused)
         ));
     }
     warnings
@@ -176,8 +181,8 @@ fn used_stores(history: &History) -> StoreSet {
     Store::ALL.into_iter().filter(is_used).collect()
 }
 
-fn in_words(stores: StoreSet) -> String {
-    listed(stores.iter().map(|store| if store == Store::Other { "the other store" } else { store.name() }))
+fn store_names(stores: StoreSet) -> String {
+    join_with_and(stores.iter().map(|store| if store == Store::Other { "the other store" } else { store.name() }))
 }
 
 fn as_setting(stores: StoreSet) -> String {
@@ -187,8 +192,8 @@ fn as_setting(stores: StoreSet) -> String {
     }
 }
 
-fn variables(stores: StoreSet) -> String {
-    listed(stores.iter().filter_map(|store| match store {
+fn address_variables(stores: StoreSet) -> String {
+    join_with_and(stores.iter().filter_map(|store| match store {
         Store::Postgres => Some("DATABASE_URL or JDBC_DATABASE_URL"),
         Store::Redis => Some("REDIS_URL"),
         Store::Other => Some(crate::manifest::STORE_PORT),
@@ -196,27 +201,27 @@ fn variables(stores: StoreSet) -> String {
     }))
 }
 
-fn bypass(history: &History) -> String {
+fn explain_bypassed_links(history: &History) -> String {
     let used = used_stores(history);
     let unused: StoreSet = history.profile.store.iter().filter(|store| !used.contains(*store)).collect();
     if !used.is_empty() {
         return format!(
             "The application talks to {}, but not to {}. Write {}.",
-            in_words(used),
-            in_words(unused),
+            store_names(used),
+            store_names(unused),
             as_setting(used)
         );
     }
     format!(
         "The job ran, but no request reached {} through the lab's links, so no fault would hit it. The application \
          may be using a store of your own. Let it take its address from {}, or write store = \"none\".",
-        in_words(unused),
-        variables(unused)
+        store_names(unused),
+        address_variables(unused)
     )
 }
 
 /// Explains why judging never began.
-fn never_runs(history: &History) -> String {
+fn explain_never_runs(history: &History) -> String {
     let jobs = history.jobs();
     let exit = history.app_problems.iter().rfind(|(app_problem, _)| *app_problem == AppProblem::Exited);
     let down = history.down();
@@ -230,12 +235,12 @@ fn never_runs(history: &History) -> String {
             "The application showed no sign of life: {} neither talked to a store nor called $AEGIS_JOB_URL. It may \
              hang, or use a store of your own. If it only waits for its first tick, let it call $AEGIS_JOB_URL/ready \
              once it has started.",
-            listed(down)
+            join_with_and(down)
         ),
         _ if jobs.is_empty() => format!(
             "The application starts, but never calls the job.{} Either its scheduler does not run the job, for example \
              because it never gets its lock or misreads the answer, or the job is not set to request \
-             $AEGIS_JOB_URL/run every {}.", last_signs(history),
+             $AEGIS_JOB_URL/run every {}.", last_activity_sentences(history),
             seconds(history.profile.period_ms())
         ),
         _ if !jobs.iter().any(JobExecution::has_paid) => {
@@ -251,28 +256,30 @@ fn never_runs(history: &History) -> String {
         _ if !down.is_empty() => format!(
             "The job runs, but {} showed no sign of life. Let each replica call $AEGIS_JOB_URL/ready once it has \
              started.",
-            listed(down)
+            join_with_and(down)
         ),
         _ if !jobs.iter().any(|job| history.is_on_time(job)) => {
             "The job's `slot` is always more than a period in the past. Either the scheduler is that far behind, or the \
              job does not send the planned time of this tick, in UTC."
                 .to_owned()
         }
-        _ => runs_too_rarely(history),
+        _ => explain_rare_runs(history),
     }
 }
 
 /// The last grant, the last request and the last line of output. Each sentence begins with a space.
-fn last_signs(history: &History) -> String {
-    let request = history.requests.last().map(|last| format!(" {} last sent {}.", last.replica, last.with_reply()));
+fn last_activity_sentences(history: &History) -> String {
+    let request =
+        history.requests.last().map(|last| format!(" {} last sent {}.", last.replica, last.quoted_with_reply()));
     let output = history.last_output.as_deref().map(|line| format!(" The last line of output was {}.", quoted(line)));
-    let grant = history.requests.iter().rev().skip(1).find(|one| one.claim() == Some(ClaimReply::Granted));
-    let grant = grant.map(|one| format!(" {} sent {}.", one.replica, one.with_reply()));
+    let grant =
+        history.requests.iter().rev().skip(1).find(|request| request.claim_reply() == Some(ClaimReply::Granted));
+    let grant = grant.map(|request| format!(" {} sent {}.", request.replica, request.quoted_with_reply()));
     grant.into_iter().chain(request).chain(output).collect()
 }
 
 /// The strikes would aim at moments at which nothing happens.
-fn always_early(history: &History) -> Option<String> {
+fn always_early_flaw(history: &History) -> Option<String> {
     let least_ms = history.jobs().iter().map(JobExecution::early_ms).min()?;
     (least_ms > history.profile.period_ms() / 2).then(|| format!(
 "Every job began at least {} before the time in its `slot`. Either the scheduler runs the job that early, or \
@@ -280,18 +287,18 @@ fn always_early(history: &History) -> Option<String> {
 }
 
 /// A replica with another time zone names other ticks, which would hide that it repeats them.
-fn other_zone(history: &History) -> Option<String> {
+fn wrong_time_zone_flaw(history: &History) -> Option<String> {
     let jobs = history.jobs();
-    let job = jobs.iter().find(|job| time_of(job) < history.wall_ms(0) - OTHER_ZONE_MS)?;
+    let job = jobs.iter().find(|job| job_time_ms(job) < history.wall_ms(0) - WRONG_TIME_ZONE_MS)?;
     Some(format!(
         "{} sent a `slot` that lay {} in the past, long before this run began. Either the scheduler ran a tick that \
          old, or the job sends a local time. Send the planned time in UTC, or with its time zone.",
         job.replica,
-        seconds(job.began_ms - time_of(job))
+        seconds(job.began_ms - job_time_ms(job))
     ))
 }
 
-fn constant_key(history: &History) -> Option<String> {
+fn constant_key_flaw(history: &History) -> Option<String> {
     let jobs = history.jobs();
     let (first, last) = (jobs.first()?, jobs.last()?);
     let is_constant = jobs.iter().all(|job| job.naming == TickNaming::Key && job.tick_ms == first.tick_ms);
@@ -302,7 +309,7 @@ fn constant_key(history: &History) -> Option<String> {
     })
 }
 
-fn runs_too_rarely(history: &History) -> String {
+fn explain_rare_runs(history: &History) -> String {
     let period = seconds(history.profile.period_ms());
     if let Some(why) = verdict::why_blocked(history) {
         return format!("The job ran, but not again although several periods of {period} passed. {why}");
@@ -310,35 +317,35 @@ fn runs_too_rarely(history: &History) -> String {
     format!(
         "The job ran, but not again although several periods of {period} passed. Either the schedule has stopped, \
          perhaps behind a lock that was never freed, or `period_s` is wrong.{}",
-        last_signs(history)
+        last_activity_sentences(history)
     )
 }
 
 /// The planned time of a job if it sends one, and else the time of its call.
-fn time_of(job: &JobExecution) -> i64 {
+fn job_time_ms(job: &JobExecution) -> i64 {
     match job.naming {
         TickNaming::Slot { given_ms } => given_ms,
         TickNaming::Key | TickNaming::Arrival => job.began_ms,
     }
 }
 
-/// The intervals between the jobs. Jobs that follow each other within a moment count as one.
-fn intervals<'a>(jobs: impl Iterator<Item = &'a JobExecution<'a>>, moment_ms: i64) -> Vec<i64> {
-    let mut times: Vec<i64> = jobs.map(time_of).collect();
+/// The intervals between the jobs. Jobs that follow each other within `same_tick_ms` count as one.
+fn intervals_ms<'a>(jobs: impl Iterator<Item = &'a JobExecution<'a>>, same_tick_ms: i64) -> Vec<i64> {
+    let mut times: Vec<i64> = jobs.map(job_time_ms).collect();
     times.sort_unstable();
-    times.dedup_by(|later, earlier| *later - *earlier < moment_ms);
+    times.dedup_by(|later, earlier| *later - *earlier < same_tick_ms);
     times.windows(2).map(|pair| pair[1] - pair[0]).collect()
 }
 
 /// Items may be paid one after the other, or less often than every tick. So one that keeps the period is enough.
-fn other_period(history: &History, judging_began_ms: i64) -> Option<String> {
-    if still_locked(history).is_some() {
+fn wrong_period_flaw(history: &History, judging_began_ms: i64) -> Option<String> {
+    if refusal_by_leftover_lock(history).is_some() {
         return None;
     }
     let mut jobs = history.jobs();
     let items: BTreeSet<_> = jobs.iter().map(|job| job.item).collect();
-    let of_item = |item| jobs.iter().filter(|job| job.item == item).cloned().collect::<Vec<_>>();
-    let mut series: Vec<Vec<JobExecution>> = items.iter().copied().map(of_item).collect();
+    let jobs_of_item = |item| jobs.iter().filter(|job| job.item == item).cloned().collect::<Vec<_>>();
+    let mut series: Vec<Vec<JobExecution>> = items.iter().copied().map(jobs_of_item).collect();
     if series.len() > 1 {
         series.retain(|jobs| jobs.len() > 1);
         // If no item comes again, as with invoice numbers, the first job of each tick stands for that tick.
@@ -348,39 +355,44 @@ fn other_period(history: &History, judging_began_ms: i64) -> Option<String> {
         }
     }
     let flaws: Option<Vec<String>> =
-        series.iter().map(|jobs| other_period_of(history, jobs, judging_began_ms)).collect();
+        series.iter().map(|jobs| wrong_period_in_series(history, jobs, judging_began_ms)).collect();
     flaws?.into_iter().next()
 }
 
-fn other_period_of(history: &History, all: &[JobExecution], judging_began_ms: i64) -> Option<String> {
+/// Describes the flaw if the intervals between these jobs are shorter or longer than `period_s`, or drift.
+fn wrong_period_in_series(history: &History, all_jobs: &[JobExecution], judging_began_ms: i64) -> Option<String> {
     let profile = &history.profile;
     let period_ms = profile.period_ms();
-    let moment_ms = (period_ms / 4).min(900);
+    let same_tick_ms = (period_ms / 4).min(900);
     // The job that completed the start counts too.
-    let first = all.iter().rposition(|job| job.began_ms < judging_began_ms)?;
-    let jobs = &all[first..];
-    let between = intervals(jobs.iter(), moment_ms);
-    let Some(shortest_ms) = between.iter().copied().min() else { return Some(runs_too_rarely(history)) };
+    let first = all_jobs.iter().rposition(|job| job.began_ms < judging_began_ms)?;
+    let jobs = &all_jobs[first..];
+    let all_intervals_ms = intervals_ms(jobs.iter(), same_tick_ms);
+    let Some(shortest_ms) = all_intervals_ms.iter().copied().min() else { return Some(explain_rare_runs(history)) };
 
     // The first job may make up for a tick that was missed before the start, and the next tick may follow at once.
-    let jobs = if between.len() > 1 { &jobs[1..] } else { jobs };
-    let steady = intervals(jobs.iter(), moment_ms);
-    let mean_ms = steady.iter().sum::<i64>() / steady.len().max(1) as i64;
+    let jobs = if all_intervals_ms.len() > 1 { &jobs[1..] } else { jobs };
+    let steady_intervals_ms = intervals_ms(jobs.iter(), same_tick_ms);
+    let mean_ms = steady_intervals_ms.iter().sum::<i64>() / steady_intervals_ms.len().max(1) as i64;
     // Replicas that do not coordinate also cause short intervals, but each of them keeps the period.
     let runs_too_often = |job: &JobExecution| {
         let own = jobs.iter().filter(|other| other.replica == job.replica);
-        intervals(own, moment_ms).iter().any(|ms| *ms < period_ms * 3 / 4)
+        intervals_ms(own, same_tick_ms).iter().any(|ms| *ms < period_ms * 3 / 4)
     };
     let are_planned =
         jobs.iter().all(|job| matches!(job.naming, TickNaming::Slot { given_ms } if given_ms % 1000 == 0));
-    let is_shorter =
+    let is_much_shorter =
         mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(runs_too_often));
     // Planned times are exact, so even a small difference is real if it repeats.
-    let is_exact = are_planned && profile.is_aligned && steady.len() > 1 && steady.iter().all(|ms| *ms == mean_ms);
+    let is_exact = are_planned
+        && profile.is_aligned
+        && steady_intervals_ms.len() > 1
+        && steady_intervals_ms.iter().all(|ms| *ms == mean_ms);
     // The times of calls vary, so they must be even. Replicas that take turns would cause half the period, or less.
-    let is_even = steady.len() > 1 && steady.iter().all(|ms| (ms - mean_ms).abs() <= period_ms / 50);
+    let is_even =
+        steady_intervals_ms.len() > 1 && steady_intervals_ms.iter().all(|ms| (ms - mean_ms).abs() <= period_ms / 50);
     let is_a_little_shorter = is_even && (period_ms * 3 / 5..=period_ms * 9 / 10).contains(&mean_ms);
-    let is_shorter = is_shorter || is_a_little_shorter || (is_exact && mean_ms < period_ms);
+    let is_shorter = is_much_shorter || is_a_little_shorter || (is_exact && mean_ms < period_ms);
     if is_shorter || shortest_ms > period_ms * 7 / 5 {
         let (real, declared) = (seconds(if is_shorter { mean_ms } else { shortest_ms }), profile.period_s);
         let remedy = if is_shorter && mean_ms < period_ms * 3 / 5 && !(are_planned && profile.is_aligned) {
@@ -393,7 +405,8 @@ fn other_period_of(history: &History, all: &[JobExecution], judging_began_ms: i6
         };
         return Some(format!("The job runs about every {real}, but `period_s` is {declared}. {remedy}"));
     }
-    let drifts = profile.is_aligned && between.len() > 1 && shortest_ms > period_ms + profile.work_ms() * 3 / 4;
+    let drifts =
+        profile.is_aligned && all_intervals_ms.len() > 1 && shortest_ms > period_ms + profile.work_ms() * 3 / 4;
     drifts.then(|| {
         format!(
             "The job runs about every {}, but `period_s` is {}. If it has a cron expression with that period, the \

@@ -10,13 +10,13 @@ use crate::wording::seconds;
 /// Shares of the CPU are counted in thousandths of a core.
 pub const CORE: u32 = 1000;
 /// A start that needs this much CPU time can starve the replicas of other runs.
-const STARVING_MS: i64 = 1000;
+const STARVING_START_CPU_MS: i64 = 1000;
 /// A start that needs more CPU time is heavy, and few such runs share a core.
-const HEAVY_MS: i64 = 8000;
+const HEAVY_START_CPU_MS: i64 = 8000;
 const HEAVY_RUNS_PER_CORE: usize = 3;
 /// What a run's Postgres and Redis need.
-const STORES_BYTES: u64 = 100 << 20;
-const STORES_SHARE: u32 = CORE / 2;
+const STORES_MEMORY_BYTES: u64 = 100 << 20;
+const STORES_CPU_SHARE: u32 = CORE / 2;
 
 #[derive(Clone, Copy, Debug)]
 pub struct MachineResources {
@@ -63,15 +63,16 @@ pub struct RunEstimate {
 }
 
 impl Concurrency {
-    pub fn new(needs: ResourceNeeds, machine: MachineResources, chosen: Option<NonZeroUsize>) -> Concurrency {
+    pub fn new(needs: ResourceNeeds, machine: MachineResources, chosen_jobs: Option<NonZeroUsize>) -> Concurrency {
         // Heaps grow after the start, so plan with half of the memory. The healthy run already has its part.
-        let by_memory =
-            machine.free_bytes.map_or(usize::MAX, |free| 1 + (free / 2 / (needs.bytes + STORES_BYTES)) as usize);
-        let by_cpu = if needs.cpu_ms > HEAVY_MS { machine.cores * HEAVY_RUNS_PER_CORE } else { usize::MAX };
-        let (jobs, limit) = match chosen {
+        let max_runs_by_memory =
+            machine.free_bytes.map_or(usize::MAX, |free| 1 + (free / 2 / (needs.bytes + STORES_MEMORY_BYTES)) as usize);
+        let max_runs_by_cpu =
+            if needs.cpu_ms > HEAVY_START_CPU_MS { machine.cores * HEAVY_RUNS_PER_CORE } else { usize::MAX };
+        let (jobs, limit) = match chosen_jobs {
             Some(jobs) => (jobs.get(), ConcurrencyLimit::Chosen),
             None if needs.shares_state => (1, ConcurrencyLimit::SharedState),
-            None => (by_memory.min(by_cpu), ConcurrencyLimit::Machine),
+            None => (max_runs_by_memory.min(max_runs_by_cpu), ConcurrencyLimit::Machine),
         };
         Concurrency { needs, jobs, limit, cores: machine.cores }
     }
@@ -79,12 +80,12 @@ impl Concurrency {
     /// Whether runs go in batches: all runs of a batch start, then all are judged, and the next batch waits for their
     /// end.
     pub fn runs_in_batches(&self) -> bool {
-        self.needs.cpu_ms >= STARVING_MS
+        self.needs.cpu_ms >= STARVING_START_CPU_MS
     }
 
     /// The share of the CPU that a run reserves while it starts its stores and all replicas.
     pub fn share_of_run(&self) -> u32 {
-        self.share(self.needs.replicas).max(STORES_SHARE)
+        self.share_for_starting(self.needs.replicas).max(STORES_CPU_SHARE)
     }
 
     /// The share of the CPU that a fault reserves to start replicas again. It is enlarged so that all restarts together
@@ -94,15 +95,15 @@ impl Concurrency {
             return 0;
         }
         let cores = self.cores as u32;
-        (self.share(replicas) * cores / (cores - 1).max(1)).min(cores * CORE)
+        (self.share_for_starting(replicas) * cores / (cores - 1).max(1)).min(cores * CORE)
     }
 
     /// A start that computes for a second or more gets a core, or as many as it has used.
-    fn share(&self, replicas: usize) -> u32 {
+    fn share_for_starting(&self, replicas: usize) -> u32 {
         let core = i64::from(CORE);
-        let used = self.needs.cpu_ms * core / self.needs.start.took_ms.max(1000);
-        let one = used.max(self.needs.cpu_ms.min(1000) * core / 1000);
-        (one * replicas as i64).min(self.cores as i64 * core) as u32
+        let measured_share = self.needs.cpu_ms * core / self.needs.start.took_ms.max(1000);
+        let share_per_replica = measured_share.max(self.needs.cpu_ms.min(1000) * core / 1000);
+        (share_per_replica * replicas as i64).min(self.cores as i64 * core) as u32
     }
 
     /// Plays the queue through: the longest run first, each as soon as a worker and the CPU are free.
@@ -120,15 +121,15 @@ impl Concurrency {
             };
             return Forecast { concurrency: *self, runs: runs.len(), ms: runs.chunks(self.jobs).map(batch_ms).sum() };
         }
-        let mut workers = vec![0; self.jobs.min(runs.len())];
+        let mut workers_free_at_ms = vec![0; self.jobs.min(runs.len())];
         let mut cpu_free_ms = 0;
         for run in &runs {
-            let Some(worker) = workers.iter_mut().min() else { break };
+            let Some(worker) = workers_free_at_ms.iter_mut().min() else { break };
             let begin_ms = cpu_free_ms.max(*worker);
             *worker = begin_ms + start.took_ms + run.ms;
             cpu_free_ms = begin_ms + start_ms;
         }
-        Forecast { concurrency: *self, runs: runs.len(), ms: workers.into_iter().max().unwrap_or(0) }
+        Forecast { concurrency: *self, runs: runs.len(), ms: workers_free_at_ms.into_iter().max().unwrap_or(0) }
     }
 }
 
@@ -192,7 +193,7 @@ mod tests {
     #[test]
     fn only_a_cpu_heavy_start_delays_other_runs() {
         let waits = Concurrency::new(needs(30_000, 50, 20), MACHINE, None);
-        assert_eq!((waits.share_of_run(), waits.share_of_restart(1)), (STORES_SHARE, 0));
+        assert_eq!((waits.share_of_run(), waits.share_of_restart(1)), (STORES_CPU_SHARE, 0));
         assert!(waits.forecast(RUNS.into()).ms < 140_000);
         let computes = Concurrency::new(needs(30_000, 28_000, 900), MACHINE, None);
         assert_eq!((computes.jobs, computes.share_of_run(), computes.share_of_restart(1)), (6, 2 * CORE, 2 * CORE));

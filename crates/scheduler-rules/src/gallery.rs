@@ -1,5 +1,7 @@
 //! The recorded results of applications. `/systems` shows those of `aegis app gallery`, and the lesson's last page those
 //! of `aegis app recipes`.
+//!
+//! A result is stored with the version of the rules that judged it, so that only outdated results are measured again.
 
 pub mod excerpt;
 
@@ -106,9 +108,9 @@ impl GalleryResults {
 
     /// Whether today's rules have given this fault a conclusive result.
     pub fn has_current_result(&self, trial: Trial, profile: &Profile) -> bool {
-        self.faults
-            .get(&trial)
-            .is_some_and(|one| !one.is_outdated(trial, profile) && !one.verdict.has(FindingKind::Inconclusive))
+        self.faults.get(&trial).is_some_and(|recorded| {
+            !recorded.is_outdated(trial, profile) && !recorded.verdict.has(FindingKind::Inconclusive)
+        })
     }
 
     /// Replaces the fault's result, but never a settled one by an inconclusive one. Returns whether it did.

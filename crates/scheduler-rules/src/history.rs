@@ -1,5 +1,8 @@
 //! What the log of an application's run says so far. The engine asks it when to go on, and the verdict is computed from
 //! it. All times are wall-clock milliseconds.
+//!
+//! A run has three phases: the replicas start, *judging* begins once a job has run while all of them were up, and then
+//! the fault is played. Each single injection of the fault is a *strike*.
 
 mod disturbances;
 mod job;
@@ -19,7 +22,7 @@ pub use self::job::JobExecution;
 use crate::ticks;
 
 /// A schedule has stopped if the last periods, this many, had no effect.
-const SILENT_PERIODS: i64 = 3;
+const SILENT_PERIODS_UNTIL_STOPPED: i64 = 3;
 
 #[derive(Clone, Debug)]
 pub struct History {
@@ -30,7 +33,8 @@ pub struct History {
     /// Whether requests are missing from the log, as in the gallery, so that their absence proves nothing.
     pub(crate) is_excerpt: bool,
     /// The start of the run on the monotonic clock and on the wall clock.
-    origin: (u64, i64),
+    start_us: u64,
+    start_wall_ms: i64,
     pub(crate) judge: Judge,
     attempts: BTreeMap<AttemptId, TrackedAttempt>,
     /// Each process that a replica has had, by name and incarnation.
@@ -42,11 +46,11 @@ pub struct History {
     pub(crate) refusals: Vec<PaymentRecord>,
     /// Without those that only set up a connection or a transaction.
     pub(crate) requests: Vec<StoreRequest>,
-    locks: LockReader,
+    lock_reader: LockReader,
     /// The index of each request that awaits its reply, by replica, store, connection and number.
-    unanswered: BTreeMap<(String, Endpoint, u64, u64), usize>,
+    unanswered_requests: BTreeMap<(String, Endpoint, u64, u64), usize>,
     /// The indices of the requests in the open transaction of each connection.
-    transactions: BTreeMap<u64, Vec<usize>>,
+    open_transactions: BTreeMap<u64, Vec<usize>>,
     /// The newest line that a replica has written.
     pub(crate) last_output: Option<String>,
     pub(crate) faults: BTreeMap<u32, FaultPeriod>,
@@ -109,7 +113,7 @@ struct TrackedAttempt {
     attempt: Attempt,
     /// How the job named its tick, and whether it sent an idempotency key.
     called: Option<(TickNaming, bool)>,
-    key_number: Option<usize>,
+    idempotency_key_id: Option<usize>,
     /// When the bank accepted an effect of this attempt.
     paid_ms: Vec<i64>,
     is_refused: bool,
@@ -135,7 +139,8 @@ impl History {
             trial: Trial::Healthy,
             rules: 1,
             is_excerpt: tag.as_deref() == Some(crate::gallery::TAG),
-            origin: (first.at_us, *wall_ms),
+            start_us: first.at_us,
+            start_wall_ms: *wall_ms,
             judge: Judge::default(),
             attempts: BTreeMap::new(),
             processes: BTreeMap::new(),
@@ -143,9 +148,9 @@ impl History {
             payments: Vec::new(),
             refusals: Vec::new(),
             requests: Vec::new(),
-            locks: LockReader::default(),
-            unanswered: BTreeMap::new(),
-            transactions: BTreeMap::new(),
+            lock_reader: LockReader::default(),
+            unanswered_requests: BTreeMap::new(),
+            open_transactions: BTreeMap::new(),
             last_output: None,
             faults: BTreeMap::new(),
             bank_failed_ms: None,
@@ -190,19 +195,19 @@ impl History {
                     .insert(*fault, FaultPeriod { what: what.clone(), asked_ms: at_ms, done_ms, until_ms: i64::MAX });
             }
             (Kind::FaultEnded { fault, .. }, _) => {
-                _ = self.faults.entry(*fault).and_modify(|span| span.until_ms = at_ms)
+                _ = self.faults.entry(*fault).and_modify(|period| period.until_ms = at_ms)
             }
             (Kind::Outsider { .. }, _) => self.flushed_ms = Some(at_ms),
             (Kind::EffectSettled { attempt, slot, answer, .. }, source) => {
                 let is_row = *source == Source::Sink(SinkName::Ledger);
-                let settled = PaymentRecord { attempt: attempt.clone(), slot: slot.clone(), at_ms, is_row };
+                let record = PaymentRecord { attempt: attempt.clone(), slot: slot.clone(), at_ms, is_row };
                 let tracked = self.attempts.entry(attempt.clone()).or_default();
                 if *answer == EffectAnswer::Accepted {
                     tracked.paid_ms.push(at_ms);
-                    self.payments.push(settled);
+                    self.payments.push(record);
                 } else {
                     tracked.is_refused = true;
-                    self.refusals.push(settled);
+                    self.refusals.push(record);
                 }
             }
             (Kind::Finished { attempt, why, .. }, _) => {
@@ -249,7 +254,7 @@ impl History {
             Note::Called { attempt, naming, has_idempotency_key, key_number } => {
                 let tracked = self.attempts.entry(attempt.clone()).or_default();
                 tracked.called = Some((*naming, *has_idempotency_key));
-                tracked.key_number = *key_number;
+                tracked.idempotency_key_id = *key_number;
             }
             Note::Watching => self.judging_began_us = Some(at_us),
             Note::Healed => self.healed_ms = Some(at_ms),
@@ -273,7 +278,8 @@ impl History {
                 None => self.untried.push((*strikes, *why)),
             },
             Note::RowLost { attempt, slot } => {
-                if let Some(index) = self.payments.iter().rposition(|one| one.attempt == *attempt && one.slot == *slot)
+                if let Some(index) =
+                    self.payments.iter().rposition(|payment| payment.attempt == *attempt && payment.slot == *slot)
                 {
                     self.payments.remove(index);
                     self.attempts.entry(attempt.clone()).or_default().paid_ms.pop();
@@ -284,7 +290,7 @@ impl History {
     }
 
     pub(crate) fn wall_ms(&self, at_us: u64) -> i64 {
-        self.origin.1.saturating_add_unsigned(at_us.saturating_sub(self.origin.0) / 1000)
+        self.start_wall_ms.saturating_add_unsigned(at_us.saturating_sub(self.start_us) / 1000)
     }
 
     pub(crate) fn judging_began_ms(&self) -> Option<i64> {
@@ -314,7 +320,7 @@ impl History {
                 is_complete: tracked.has_called_end && !tracked.paid_ms.is_empty(),
                 naming,
                 has_idempotency_key,
-                key_number: tracked.key_number,
+                idempotency_key_id: tracked.idempotency_key_id,
                 seq: entered.seq,
                 attempt: id,
                 tick_and_item: slot,
@@ -373,9 +379,11 @@ impl History {
         if is_repeated.range(..first.since_ms()).any(|(_, is_repeated)| *is_repeated) {
             return 0;
         }
-        let mut since: Vec<_> = is_repeated.into_iter().filter(|(tick_ms, _)| *tick_ms > last.tick_ms).collect();
-        since.pop_if(|(tick_ms, is_repeated)| !*is_repeated && self.now_ms - *tick_ms < self.profile.period_ms());
-        since.iter().rev().take_while(|(_, is_repeated)| *is_repeated).count()
+        let mut ticks_after_strike: Vec<_> =
+            is_repeated.into_iter().filter(|(tick_ms, _)| *tick_ms > last.tick_ms).collect();
+        ticks_after_strike
+            .pop_if(|(tick_ms, is_repeated)| !*is_repeated && self.now_ms - *tick_ms < self.profile.period_ms());
+        ticks_after_strike.iter().rev().take_while(|(_, is_repeated)| *is_repeated).count()
     }
 
     /// Whether the newest job began a period or more after its tick, although no tick dates from before the start. A
@@ -397,7 +405,9 @@ impl History {
 
     /// Whether the last payment was so long ago that the schedule has stopped.
     pub fn has_stopped(&self, now_ms: i64) -> bool {
-        self.payments.last().is_some_and(|last| now_ms - last.at_ms > SILENT_PERIODS * self.profile.period_ms())
+        self.payments
+            .last()
+            .is_some_and(|last| now_ms - last.at_ms > SILENT_PERIODS_UNTIL_STOPPED * self.profile.period_ms())
     }
 
     /// Whether going on is pointless, because the run can no longer be judged.
@@ -456,20 +466,20 @@ impl History {
         let Some(healed_ms) = self.healed_ms else { return false };
         let jobs = self.jobs();
         let is_new = |job: &&JobExecution| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
-        let mut done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick_ms).collect();
+        let mut recovered_ticks: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick_ms).collect();
         // Judging may have begun between two items of a tick.
         for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.judging_began_ms()) {
-            done.remove(&job.tick_ms);
+            recovered_ticks.remove(&job.tick_ms);
         }
         let period_ms = self.profile.period_ms();
         let is_steady = if self.profile.is_aligned {
             let latest = ticks::latest(&self.profile, now_ms);
             (0..ticks)
                 .map(|back| latest - back * period_ms)
-                .all(|tick| done.contains(&tick) && self.has_due_items(tick))
+                .all(|tick| recovered_ticks.contains(&tick) && self.has_due_items(tick))
         } else {
             // Each item has ticks of its own, so those that lie close together count as one.
-            let mut recent = Vec::from_iter(done.range(now_ms - ticks * (period_ms + period_ms / 4)..));
+            let mut recent = Vec::from_iter(recovered_ticks.range(now_ms - ticks * (period_ms + period_ms / 4)..));
             recent.dedup_by(|later, earlier| **later - **earlier < period_ms / 2);
             recent.len() as i64 >= ticks
         };

@@ -25,19 +25,20 @@ const MAX_RECOVER_S: u16 = 600;
 const DEFAULT_RECOVER_S: u16 = 30;
 
 /// Words that mean something only to a shell.
-const OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
+const SHELL_OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
 /// Commands that only a shell has.
-const BUILT_IN: [&str; 2] = ["cd", "source"];
+const SHELL_BUILTINS: [&str; 2] = ["cd", "source"];
 /// Programs that run no application unless they get an argument.
 const LAUNCHERS: [&str; 10] = ["bash", "go", "java", "node", "npm", "pnpm", "python", "python3", "sh", "yarn"];
 
 /// Stores that users are likely to name, although the lab does not have them.
-const OTHER_STORES: [&str; 8] = ["cassandra", "mariadb", "mongo", "mongodb", "mssql", "mysql", "oracle", "sqlserver"];
-const OTHER_STORE: &str = "store = \"other\", and at the end of the file a table [other_store] whose `run` starts it. \
+const UNSUPPORTED_STORES: [&str; 8] =
+    ["cassandra", "mariadb", "mongo", "mongodb", "mssql", "mysql", "oracle", "sqlserver"];
+const OTHER_STORE_HINT: &str = "store = \"other\", and at the end of the file a table [other_store] whose `run` starts it. \
     `aegis app example spring-shedlock-mariadb demo` writes a whole example";
-const MONGO: &str = r#"store = "other", and at the end of the file a table [other_store] with a line such as run = "mongod --dbpath ${AEGIS_STORE_FOLDER} --port ${AEGIS_STORE_PORT}""#;
+const MONGO_HINT: &str = r#"store = "other", and at the end of the file a table [other_store] with a line such as run = "mongod --dbpath ${AEGIS_STORE_FOLDER} --port ${AEGIS_STORE_PORT}""#;
 
-const KUBERNETES: &str = "this is a Kubernetes manifest, which Aegis does not read. It starts your program itself, \
+const KUBERNETES_HINT: &str = "this is a Kubernetes manifest, which Aegis does not read. It starts your program itself, \
     without a cluster: write an aegis.toml with `aegis app example FOLDER`, and put the container's command into `run`";
 
 /// A program and its arguments.
@@ -71,21 +72,21 @@ impl Manifest {
         let root = Node::of_toml(text, &mut problems);
         if !problems.is_empty() && is_kubernetes(text) {
             problems = Problems::default();
-            problems.add(&(0..0), KUBERNETES, "");
+            problems.add(&(0..0), KUBERNETES_HINT, "");
         }
-        let manifest = if problems.is_empty() { read(&root, &mut problems) } else { None };
+        let manifest = if problems.is_empty() { read_manifest(&root, &mut problems) } else { None };
         manifest.filter(|_| problems.is_empty()).ok_or_else(|| problems.in_text(text))
     }
 }
 
-fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
+fn read_manifest(root: &Node, problems: &mut Problems) -> Option<Manifest> {
     let mut file = Table::of(root, "the file", problems)?;
-    let named = need(&mut file, "store", r#"store = "postgres", "redis", "other" or "none""#, problems);
-    let store = named.and_then(|node| stores(node, problems));
-    let other = file.get("other_store");
-    match (named.zip(store), other) {
+    let store_node = required_key(&mut file, "store", r#"store = "postgres", "redis", "other" or "none""#, problems);
+    let store = store_node.and_then(|node| read_stores(node, problems));
+    let other_store_node = file.get("other_store");
+    match (store_node.zip(store), other_store_node) {
         (Some((node, store)), None) if store.contains(Store::Other) => {
-            problems.add(&node.span, "the file does not say how to start the other store", OTHER_STORE);
+            problems.add(&node.span, "the file does not say how to start the other store", OTHER_STORE_HINT);
         }
         (Some((node, store)), Some(_)) if !store.contains(Store::Other) => {
             let example = r#"store = "other", or a list such as ["other", "redis"]"#;
@@ -93,17 +94,17 @@ fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
         }
         _ => {}
     }
-    let other_store = other.and_then(|node| store_commands(node, problems));
-    let setup = file.get("setup").and_then(|node| command(node, "setup", problems));
-    let run = need(&mut file, "run", r#"a line such as run = ["java -jar target/app.jar"]"#, problems)
-        .and_then(|node| commands(node, problems));
-    let period_s = need(&mut file, "period_s", "the job's period in seconds, as in period_s = 10", problems)
-        .and_then(|node| period(node, problems));
+    let other_store = other_store_node.and_then(|node| read_store_commands(node, problems));
+    let setup = file.get("setup").and_then(|node| read_command(node, "setup", problems));
+    let run = required_key(&mut file, "run", r#"a line such as run = ["java -jar target/app.jar"]"#, problems)
+        .and_then(|node| read_commands(node, problems));
+    let period_s = required_key(&mut file, "period_s", "the job's period in seconds, as in period_s = 10", problems)
+        .and_then(|node| read_period(node, problems));
     let is_aligned = file.get("aligned").and_then(|node| values::flag(node, "aligned", problems));
     let recover_s =
         file.get("recover_s").and_then(|node| values::number(node, "recover_s", 1..=MAX_RECOVER_S, problems));
     let start_s = file.get("start_s").and_then(|node| values::number(node, "start_s", 1..=MAX_START_S, problems));
-    let items = file.get("items").map(|node| items(node, problems)).unwrap_or_default();
+    let items = file.get("items").map(|node| read_items(node, problems)).unwrap_or_default();
     file.done(problems);
     let profile = Profile {
         store: store?,
@@ -114,7 +115,7 @@ fn read(root: &Node, problems: &mut Problems) -> Option<Manifest> {
     Some(Manifest { profile, setup, run: run?, other_store, start_s, items })
 }
 
-fn period(node: &Node, problems: &mut Problems) -> Option<u16> {
+fn read_period(node: &Node, problems: &mut Problems) -> Option<u16> {
     if let Value::Int(seconds) = node.value
         && seconds > MAX_PERIOD_S.into()
     {
@@ -133,11 +134,11 @@ fn elements(node: &Node) -> &[Node] {
     if let Value::List(elements) = &node.value { elements } else { std::slice::from_ref(node) }
 }
 
-fn stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
+fn read_stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
     let words = Store::ALL.map(|store| (store.name(), store));
     let store = |node: &Node| match &node.value {
-        Value::Text(name) if OTHER_STORES.contains(&name.to_lowercase().as_str()) => {
-            let example = if name.to_lowercase().starts_with("mongo") { MONGO } else { OTHER_STORE };
+        Value::Text(name) if UNSUPPORTED_STORES.contains(&name.to_lowercase().as_str()) => {
+            let example = if name.to_lowercase().starts_with("mongo") { MONGO_HINT } else { OTHER_STORE_HINT };
             problems.add(&node.span, format!("the lab has no {name}, but it can start yours"), example);
             None
         }
@@ -154,16 +155,16 @@ fn stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
     Some(stores.into_iter().collect())
 }
 
-fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<CommandLine>> {
+fn read_store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<CommandLine>> {
     let mut table = Table::of(node, "[other_store]", problems)?;
-    let mut single = |node: &Node, key| match elements(node) {
-        [only] => command(only, key, problems),
-        _ => command(node, key, problems),
+    let mut read_single_command = |node: &Node, key| match elements(node) {
+        [only] => read_command(only, key, problems),
+        _ => read_command(node, key, problems),
     };
-    let prepare = table.get("prepare").and_then(|node| single(node, "prepare"));
-    let run = table.get("run").map(|node| single(node, "run"));
+    let prepare = table.get("prepare").and_then(|node| read_single_command(node, "prepare"));
+    let run = table.get("run").map(|node| read_single_command(node, "run"));
     if run.is_none() {
-        problems.add(&node.span, "[other_store] needs `run`", OTHER_STORE);
+        problems.add(&node.span, "[other_store] needs `run`", OTHER_STORE_HINT);
     }
     for key in ["setup", "period_s", "aligned", "recover_s", "start_s", "items"] {
         // `get` alone would offer the key among those that the table allows.
@@ -177,7 +178,7 @@ fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<
     Some(StoreCommands { prepare, run: run.flatten()? })
 }
 
-fn items(node: &Node, problems: &mut Problems) -> Vec<String> {
+fn read_items(node: &Node, problems: &mut Problems) -> Vec<String> {
     let mut items = Vec::new();
     for node in elements(node) {
         if !matches!(node.value, Value::Text(_)) {
@@ -202,7 +203,12 @@ fn items(node: &Node, problems: &mut Problems) -> Vec<String> {
     items
 }
 
-fn need<'n>(file: &mut Table<'n>, key: &'static str, example: &str, problems: &mut Problems) -> Option<&'n Node> {
+fn required_key<'n>(
+    file: &mut Table<'n>,
+    key: &'static str,
+    example: &str,
+    problems: &mut Problems,
+) -> Option<&'n Node> {
     let node = file.get(key);
     if node.is_none() {
         problems.add(&file.span, format!("the file needs `{key}`"), example);
@@ -210,8 +216,8 @@ fn need<'n>(file: &mut Table<'n>, key: &'static str, example: &str, problems: &m
     node
 }
 
-fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<CommandLine>> {
-    let Value::List(items) = &node.value else { return Some(vec![command(node, "run", problems)?]) };
+fn read_commands(node: &Node, problems: &mut Problems) -> Option<Vec<CommandLine>> {
+    let Value::List(items) = &node.value else { return Some(vec![read_command(node, "run", problems)?]) };
     let texts: Vec<String> = items.iter().map(|item| values::text(item, "run", problems)).collect::<Option<_>>()?;
     if texts.windows(2).any(|pair| LAUNCHERS.contains(&pair[0].as_str()) || is_an_argument(&pair[1])) {
         let joined = shlex::try_join(texts.iter().map(String::as_str)).unwrap_or_default();
@@ -222,7 +228,7 @@ fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<CommandLine>> {
         problems.add(&node.span, format!("`run` has {} commands", items.len()), format!("1 to {MAX_COMMANDS}"));
         return None;
     }
-    items.iter().map(|item| command(item, "run", problems)).collect()
+    items.iter().map(|item| read_command(item, "run", problems)).collect()
 }
 
 /// Whether a text looks like an option or a file name, rather than a command.
@@ -231,11 +237,11 @@ fn is_an_argument(text: &str) -> bool {
 }
 
 fn is_operator(word: &str) -> bool {
-    OPERATORS.contains(&word) || word.starts_with('>') || word.starts_with("2>")
+    SHELL_OPERATORS.contains(&word) || word.starts_with('>') || word.starts_with("2>")
 }
 
 /// Splits a command into words as a shell would, but expands nothing.
-fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<CommandLine> {
+fn read_command(node: &Node, key: &str, problems: &mut Problems) -> Option<CommandLine> {
     let text = values::text(node, key, problems)?;
     let Some(words) = shlex::split(&text).filter(|words| !words.is_empty()) else {
         problems.add(&node.span, format!("the command of `{key}` is empty, or has an unclosed quote"), "");
@@ -251,7 +257,7 @@ fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<CommandLin
     }
     let has_bare_operator = text.split_whitespace().any(is_operator);
     let operator = words.iter().find(|word| has_bare_operator && is_operator(word));
-    let built_in = words.first().filter(|word| BUILT_IN.contains(&word.as_str()));
+    let built_in = words.first().filter(|word| SHELL_BUILTINS.contains(&word.as_str()));
     if let Some(operator) = built_in.or(operator) {
         let quoted = shlex::try_quote(&text).unwrap_or_default();
         let what = format!("no shell runs the command, so `{operator}` does not work");

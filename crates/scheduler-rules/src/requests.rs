@@ -20,7 +20,8 @@ pub struct RequestPattern {
 impl RequestPattern {
     /// `text` is the request as the link of `replica` has decoded it.
     pub fn of(store: Endpoint, replica: &str, text: &str) -> RequestPattern {
-        let text = if store == Endpoint::Postgres { of_statements(text, replica) } else { of_command(text, replica) };
+        let text =
+            if store == Endpoint::Postgres { sql_pattern(text, replica) } else { redis_command_pattern(text, replica) };
         RequestPattern { store, text, is_after_job: false }
     }
 
@@ -42,10 +43,12 @@ pub fn is_housekeeping(store: Endpoint, text: &str) -> bool {
     match store {
         Endpoint::Postgres => text.split(';').all(|statement| {
             let is_ping = ["-- ping", "select 1"].iter().any(|ping| ping.eq_ignore_ascii_case(statement.trim()));
-            let names = "(connect) (prepare) (ping) begin commit deallocate rollback set show start";
-            is_ping || statement.trim().is_empty() || begins_with(statement, names)
+            let housekeeping_words = "(connect) (prepare) (ping) begin commit deallocate rollback set show start";
+            is_ping || statement.trim().is_empty() || begins_with_any(statement, housekeeping_words)
         }),
-        Endpoint::Redis(_) => begins_with(text, "auth client command exec hello info multi ping quit script select"),
+        Endpoint::Redis(_) => {
+            begins_with_any(text, "auth client command exec hello info multi ping quit script select")
+        }
         _ => false,
     }
 }
@@ -53,29 +56,32 @@ pub fn is_housekeeping(store: Endpoint, text: &str) -> bool {
 /// Whether this is a Redis write that succeeds for every sender, such as a heartbeat, and so takes no lock. In
 /// Postgres, any write may lock its row.
 pub fn is_unconditional_write(store: Endpoint, text: &str) -> bool {
-    let is_plain = begins_with(text, "set setex psetex mset hset hmset zadd expire pexpire publish");
-    let has_condition = text.split(' ').skip(2).any(|word| begins_with(word, "nx get ifeq"));
-    matches!(store, Endpoint::Redis(_)) && is_plain && !has_condition
+    let is_simple_write = begins_with_any(text, "set setex psetex mset hset hmset zadd expire pexpire publish");
+    let has_condition = text.split(' ').skip(2).any(|word| begins_with_any(word, "nx get ifeq"));
+    matches!(store, Endpoint::Redis(_)) && is_simple_write && !has_condition
 }
 
-/// Whether a text begins with one of the words in `names`.
-pub(crate) fn begins_with(text: &str, names: &str) -> bool {
-    text.split_whitespace().next().is_some_and(|first| names.split(' ').any(|name| name.eq_ignore_ascii_case(first)))
+/// Whether a text begins with one of the words in `space_separated_words`.
+pub(crate) fn begins_with_any(text: &str, space_separated_words: &str) -> bool {
+    text.split_whitespace()
+        .next()
+        .is_some_and(|first| space_separated_words.split(' ').any(|name| name.eq_ignore_ascii_case(first)))
 }
 
-/// Parameters follow a statement as a comment.
-fn of_statements(text: &str, replica: &str) -> String {
+/// The statements without their parameters, string literals and ids. Parameters follow a statement as a comment.
+fn sql_pattern(text: &str, replica: &str) -> String {
     // A statement may end with a semicolon of its own.
     let text = text.replace("; -- ", " -- ");
     let statements = text.split("; ").map(|statement| {
         let code = statement.rsplit_once(" -- ").map_or(statement, |(code, _)| code);
-        without_ids(&code.split('\'').step_by(2).collect::<Vec<_>>().join("?"), replica)
+        let parts_outside_quotes: Vec<&str> = code.split('\'').step_by(2).collect();
+        without_ids(&parts_outside_quotes.join("?"), replica)
     });
     statements.collect::<Vec<_>>().join("; ")
 }
 
 /// A command is known by its key, and a script by its hash or its text.
-fn of_command(text: &str, replica: &str) -> String {
+fn redis_command_pattern(text: &str, replica: &str) -> String {
     let head = text.split(' ').take(2).collect::<Vec<_>>().join(" ");
     match text.split(' ').next().unwrap_or_default().to_ascii_uppercase().as_str() {
         "EVALSHA" | "EVALSHA_RO" => head,
@@ -120,21 +126,21 @@ pub struct BaselineRequests(Vec<ObservedRequest>);
 
 impl BaselineRequests {
     pub fn add(&mut self, pattern: RequestPattern, replica: &str, may_write: bool) {
-        match self.0.iter_mut().find(|seen| seen.pattern == pattern) {
-            Some(seen) => _ = seen.senders.insert(replica.to_owned()),
+        match self.0.iter_mut().find(|observed| observed.pattern == pattern) {
+            Some(observed) => _ = observed.senders.insert(replica.to_owned()),
             None => self.0.push(ObservedRequest { pattern, may_write, senders: [replica.to_owned()].into() }),
         }
     }
 
     pub fn into_patterns(self) -> impl Iterator<Item = RequestPattern> {
-        self.0.into_iter().map(|seen| seen.pattern)
+        self.0.into_iter().map(|observed| observed.pattern)
     }
 
     /// Returns the requests to strike, and how many are over the cap. Writes go first.
-    pub fn choose(&self, except: &BTreeSet<RequestPattern>) -> (Vec<ObservedRequest>, usize) {
+    pub fn choose(&self, excluded: &BTreeSet<RequestPattern>) -> (Vec<ObservedRequest>, usize) {
         let mut chosen = self.0.clone();
-        chosen.retain(|seen| !except.contains(&seen.pattern));
-        chosen.sort_by_key(|seen| !seen.may_write);
+        chosen.retain(|observed| !excluded.contains(&observed.pattern));
+        chosen.sort_by_key(|observed| !observed.may_write);
         let over_cap = chosen.len().saturating_sub(MAX_REQUESTS_PER_PHASE);
         chosen.truncate(MAX_REQUESTS_PER_PHASE);
         (chosen, over_cap)

@@ -12,12 +12,12 @@ use domain::event::{Event, Kind, ProcessName, ProcessState, Source};
 use crate::wording::seconds;
 
 /// How long a start may take without `start_s`, and how long if the replica keeps the CPU busy.
-const DEFAULT_LIMIT_MS: i64 = 60_000;
-const BUSY_LIMIT_MS: i64 = 300_000;
+const DEFAULT_START_TIMEOUT_MS: i64 = 60_000;
+const BUSY_START_TIMEOUT_MS: i64 = 300_000;
 /// How long after its first request to a store a replica is up at the earliest.
 pub(crate) const UP_AFTER_MS: i64 = 3000;
 /// A replica is idle once it has not been seen busy for this long.
-const REST_MS: i64 = 2000;
+const IDLE_AFTER_MS: i64 = 2000;
 /// A job also makes its replica count as ready. The two events then lie this close together.
 const SAME_CALL_MS: i64 = 250;
 
@@ -47,8 +47,8 @@ pub fn stagger_ms(profile: &Profile, replicas: usize) -> i64 {
 pub struct StartTracker {
     profile: Profile,
     start_s: Option<u16>,
-    /// `None` in the run that measures it.
-    known: Option<MeasuredStart>,
+    /// The start that the healthy run has measured. `None` in that run itself.
+    healthy_start: Option<MeasuredStart>,
     processes: BTreeMap<String, StartingProcess>,
     first_job_ms: Option<i64>,
     /// When the newest message passed a link to a store.
@@ -59,18 +59,19 @@ pub struct StartTracker {
 #[derive(Clone, Debug, Default)]
 struct StartingProcess {
     began_ms: i64,
-    busy_ms: i64,
+    last_busy_ms: i64,
     first_request_ms: Option<i64>,
+    /// When the process came up, and what showed that.
     up: Option<(i64, UpSignal)>,
     is_gone: bool,
 }
 
 impl StartTracker {
-    pub fn new(profile: Profile, start_s: Option<u16>, known: Option<MeasuredStart>) -> StartTracker {
+    pub fn new(profile: Profile, start_s: Option<u16>, healthy_start: Option<MeasuredStart>) -> StartTracker {
         StartTracker {
             profile,
             start_s,
-            known,
+            healthy_start,
             processes: BTreeMap::new(),
             first_job_ms: None,
             traffic_ms: None,
@@ -87,7 +88,8 @@ impl StartTracker {
                     let old = self.process_mut(name);
                     let up = old.up.filter(|(up_ms, _)| *up_ms >= at_ms);
                     let first_request_ms = old.first_request_ms.filter(|ms| *ms >= at_ms);
-                    *old = StartingProcess { began_ms: at_ms, busy_ms: at_ms, first_request_ms, up, is_gone: false };
+                    *old =
+                        StartingProcess { began_ms: at_ms, last_busy_ms: at_ms, first_request_ms, up, is_gone: false };
                 }
                 ProcessState::Gone => {
                     *self.process_mut(name) = StartingProcess { is_gone: true, ..StartingProcess::default() }
@@ -120,7 +122,7 @@ impl StartTracker {
 
     /// Notes that a starting replica keeps the CPU busy.
     pub fn saw_busy(&mut self, name: &str, now_ms: i64) {
-        self.process_mut(name).busy_ms = now_ms;
+        self.process_mut(name).last_busy_ms = now_ms;
     }
 
     fn processes_down(&self) -> impl Iterator<Item = (&String, &StartingProcess)> {
@@ -134,13 +136,14 @@ impl StartTracker {
 
     /// Whether the replicas that are not up only wait, and leave the CPU to others.
     pub fn are_idle(&self, now_ms: i64) -> bool {
-        self.processes_down().all(|(_, process)| now_ms >= process.busy_ms + REST_MS)
+        self.processes_down().all(|(_, process)| now_ms >= process.last_busy_ms + IDLE_AFTER_MS)
     }
 
     /// Marks the replicas whose traffic now counts as up, and returns them.
     pub fn mark_up_by_traffic(&mut self, now_ms: i64) -> Vec<String> {
-        let due =
-            self.processes_down().filter(|(_, process)| self.traffic_counts_ms(process).is_some_and(|ms| ms <= now_ms));
+        let due = self
+            .processes_down()
+            .filter(|(_, process)| self.up_by_traffic_at_ms(process).is_some_and(|ms| ms <= now_ms));
         let names: Vec<String> = due.map(|(name, _)| name.clone()).collect();
         names.iter().for_each(|name| self.process_mut(name).up = Some((now_ms, UpSignal::Activity)));
         names
@@ -155,28 +158,29 @@ impl StartTracker {
         self.processes.len()
     }
 
-    fn traffic_counts_ms(&self, process: &StartingProcess) -> Option<i64> {
+    /// From when the process counts as up because of its store requests. `None` if they do not count, or not yet.
+    fn up_by_traffic_at_ms(&self, process: &StartingProcess) -> Option<i64> {
         let request_ms = process.first_request_ms.filter(|_| !process.is_gone)?;
-        let took_ms = match self.known {
+        let took_ms = match self.healthy_start {
             Some(MeasuredStart { signal: UpSignal::Ready, .. }) => return None,
             Some(start) => start.took_ms,
             // The margin lets a replica that is only a little slower than the first one call `ready`.
             None => self.first_job_ms? - self.first_began_ms()? + UP_AFTER_MS.min(self.profile.period_ms() / 2),
         };
         // Beside other runs, a start can take longer than it did alone. But some applications never rest.
-        let rested_ms = (process.busy_ms + REST_MS).min(process.began_ms + 2 * took_ms);
-        Some((request_ms + UP_AFTER_MS).max(process.began_ms + took_ms).max(rested_ms))
+        let idle_from_ms = (process.last_busy_ms + IDLE_AFTER_MS).min(process.began_ms + 2 * took_ms);
+        Some((request_ms + UP_AFTER_MS).max(process.began_ms + took_ms).max(idle_from_ms))
     }
 
     /// The start of the healthy run. In that run itself, `None` until all replicas are up.
     pub fn measured(&self) -> Option<MeasuredStart> {
-        self.known.or_else(|| {
+        self.healthy_start.or_else(|| {
             let mut start = MeasuredStart { took_ms: 0, signal: UpSignal::Ready };
             for process in self.processes.values() {
                 let (mut up_ms, signal) = process.up?;
                 if signal == UpSignal::Activity {
                     start.signal = signal;
-                    up_ms = self.first_job_ms?.max(process.busy_ms).min(up_ms);
+                    up_ms = self.first_job_ms?.max(process.last_busy_ms).min(up_ms);
                 }
                 start.took_ms = start.took_ms.max(up_ms - process.began_ms);
             }
@@ -186,7 +190,7 @@ impl StartTracker {
 
     /// How long to wait for a replica that is started again. It may have to outwait a lock of its former self.
     pub fn restart_limit_ms(&self) -> i64 {
-        let took_ms = self.measured().map_or(DEFAULT_LIMIT_MS, |start| start.took_ms);
+        let took_ms = self.measured().map_or(DEFAULT_START_TIMEOUT_MS, |start| start.took_ms);
         let declared_ms = i64::from(self.start_s.unwrap_or(0)) * 1000;
         declared_ms.max(3 * took_ms + 10_000) + self.profile.recover_ms() + self.profile.period_ms()
     }
@@ -194,18 +198,19 @@ impl StartTracker {
     /// A replica that has used up the time for its first start, which began at `since_ms`, and what to tell the user.
     pub fn overdue(&self, since_ms: i64, now_ms: i64) -> Option<(String, String)> {
         self.processes_down().find_map(|(name, process)| {
-            let by_default_ms = (process.busy_ms - since_ms).clamp(DEFAULT_LIMIT_MS, BUSY_LIMIT_MS);
+            let busy_for_ms = process.last_busy_ms - since_ms;
+            let by_default_ms = busy_for_ms.clamp(DEFAULT_START_TIMEOUT_MS, BUSY_START_TIMEOUT_MS);
             let limit_ms = self.start_s.map_or(by_default_ms, |start_s| i64::from(start_s) * 1000);
-            let limit_ms = limit_ms.max(self.known.map_or(0, |start| 3 * start.took_ms));
+            let limit_ms = limit_ms.max(self.healthy_start.map_or(0, |start| 3 * start.took_ms));
             // A replica may show no life before its first tick, and a scheduler may need a few to elect its leader.
-            let (periods, seen) = match process.first_request_ms {
+            let (periods, observation) = match process.first_request_ms {
                 Some(_) => (3, "It talked to a store, but never called $AEGIS_JOB_URL. The store begins empty, so the application \
                      or `setup` in aegis.toml must create what the job needs there"),
                 None => (1, "It neither talked to a store of the lab nor called $AEGIS_JOB_URL"),
             };
-            (now_ms > since_ms + limit_ms + periods * self.profile.period_ms() + REST_MS).then(|| {
+            (now_ms > since_ms + limit_ms + periods * self.profile.period_ms() + IDLE_AFTER_MS).then(|| {
                 let text = format!(
-                    "{name} did not come up within the start limit of {}. {seen}. If {name} may still be starting, raise \
+                    "{name} did not come up within the start limit of {}. {observation}. If {name} may still be starting, raise \
                      the limit with `start_s` in aegis.toml. Otherwise, either its scheduler does not run the job, or \
                      the job does not request $AEGIS_JOB_URL/run. Let it call $AEGIS_JOB_URL/ready once it has started.",
                     seconds(limit_ms)
@@ -235,10 +240,10 @@ mod tests {
     }
 
     /// A and B were started at 0 s, and have sent a query at 1 s.
-    fn migrating(start_s: Option<u16>, known: Option<MeasuredStart>) -> StartTracker {
+    fn migrating(start_s: Option<u16>, healthy_start: Option<MeasuredStart>) -> StartTracker {
         let period_s = NonZeroU16::new(10).unwrap();
         let profile = Profile { store: StoreSet::of(Store::Postgres), period_s, is_aligned: true, recover_s: 30 };
-        let mut starts = StartTracker::new(profile, start_s, known);
+        let mut starts = StartTracker::new(profile, start_s, healthy_start);
         for name in ["A", "B"] {
             let process = ProcessName::Replica(name.to_owned());
             let started = Kind::Process { process, pid: 1, incarnation: 1, state: ProcessState::Started };

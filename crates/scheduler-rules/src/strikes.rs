@@ -1,5 +1,8 @@
 //! Which strikes make up each fault, and how long they take. Nobody can see which replica of a black box leads, so a
 //! fault that depends on it strikes each replica in turn. [`witness`] says for each strike what the log must show.
+//!
+//! A *strike* is one injection of a fault. Its *witness* is the evidence in the log that it created the situation that
+//! it aimed at.
 
 pub mod witness;
 
@@ -9,7 +12,7 @@ use domain::ids::Endpoint;
 use crate::requests;
 
 /// What comes of a race can depend on who goes first, and on when the replicas poll.
-const RACES: usize = 4;
+const RACE_COUNT: usize = 4;
 /// Some timers fire a little early.
 pub const EARLY_MS: i64 = 20;
 
@@ -89,20 +92,20 @@ pub enum BeforeTick {
 
 pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan> {
     // To take away the only replica across a tick is the fault `all-down`.
-    let in_turn = || (0..replicas).filter(move |_| replicas > 1);
+    let each_replica = || (0..replicas).filter(move |_| replicas > 1);
     let failures = |failure, count| {
         let late = profile.is_aligned.then_some(StrikePlan::LateJobFailure(failure));
         std::iter::repeat_n(StrikePlan::JobFailure(failure), count).chain(late)
     };
     let outages = |outage| {
-        let across_ticks = in_turn().map(move |replica| StrikePlan::OutageAcrossTick(outage, replica));
+        let across_ticks = each_replica().map(move |replica| StrikePlan::OutageAcrossTick(outage, replica));
         [StrikePlan::OutageInJob(outage)].into_iter().chain(across_ticks).collect()
     };
-    let restarts = |moment| in_turn().map(move |replica| StrikePlan::RestartAtTick(replica, moment));
+    let restarts = |moment| each_replica().map(move |replica| StrikePlan::RestartAtTick(replica, moment));
     match trial {
         Trial::Healthy => Vec::new(),
         Trial::KillInJob => {
-            failures(JobFailure::KillBeforePaying, 1).chain(in_turn().map(StrikePlan::KillAcrossTick)).collect()
+            failures(JobFailure::KillBeforePaying, 1).chain(each_replica().map(StrikePlan::KillAcrossTick)).collect()
         }
         Trial::KillAfterEffect => failures(JobFailure::KillAfterPaying, 1).collect(),
         // If an error ends a replica's timer, the others hide that until each has had one.
@@ -111,8 +114,8 @@ pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan>
         Trial::Pause => outages(ReplicaOutage::Paused),
         Trial::Cut => outages(ReplicaOutage::CutOff),
         Trial::StoreRestart => {
-            let both = |store| [StrikePlan::RestartStore(store), StrikePlan::StoreAcrossTick(store)];
-            profile.store.endpoints().flat_map(both).collect()
+            let both_strikes = |store| [StrikePlan::RestartStore(store), StrikePlan::StoreAcrossTick(store)];
+            profile.store.endpoints().flat_map(both_strikes).collect()
         }
         Trial::StoreEmptied => vec![StrikePlan::RestartStore(Endpoint::Redis(1)), StrikePlan::FlushRedis],
         Trial::Failover => profile.store.of_the_lab().endpoints().map(StrikePlan::FailOver).collect(),
@@ -123,8 +126,8 @@ pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan>
         }
         Trial::LongJob => vec![StrikePlan::LongJob],
         Trial::SlowStart => vec![StrikePlan::SlowStart],
-        Trial::LateTimer => in_turn().map(StrikePlan::LateTimer).collect(),
-        Trial::Race => (0..replicas).cycle().take(RACES).map(|first| StrikePlan::Race { first }).collect(),
+        Trial::LateTimer => each_replica().map(StrikePlan::LateTimer).collect(),
+        Trial::Race => (0..replicas).cycle().take(RACE_COUNT).map(|first| StrikePlan::Race { first }).collect(),
         Trial::AllDown => vec![StrikePlan::AllDown],
         Trial::ConnectionReset => (0..replicas).map(StrikePlan::ResetConnections).collect(),
         Trial::RequestFails | Trial::RequestStalls => vec![StrikePlan::SingleRequests],
@@ -153,7 +156,7 @@ pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64)
     let period_ms = profile.period_ms();
     let recover_ms = profile.recover_ms();
     // Each strike waits for its tick, and is followed by an undisturbed one.
-    let around_ms = 2 * period_ms;
+    let overhead_ms = 2 * period_ms;
     let mut total = StrikesEstimate { ms: if trial == Trial::Healthy { 3 * period_ms } else { recover_ms }, starts: 0 };
     for planned in plan(trial, profile, replicas) {
         let (ms, starts) = match planned {
@@ -171,7 +174,7 @@ pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64)
             StrikePlan::LongJob => (2 * period_ms, 0),
             StrikePlan::SingleRequests => {
                 // A typical application reaches the cap in a tick, and half of it in the other two phases.
-                let strike_ms = around_ms + if trial == Trial::RequestStalls { recover_ms } else { period_ms };
+                let strike_ms = overhead_ms + if trial == Trial::RequestStalls { recover_ms } else { period_ms };
                 (strike_ms * (2 * requests::MAX_REQUESTS_PER_PHASE + 3) as i64, requests::MAX_REQUESTS_PER_PHASE + 2)
             }
             StrikePlan::JobFailure(JobFailure::ErrorAfterPaying)
@@ -183,7 +186,7 @@ pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64)
             | StrikePlan::FlushRedis
             | StrikePlan::FailOver(_) => (0, 0),
         };
-        total.ms += around_ms + ms.max(0) + start_ms * starts as i64;
+        total.ms += overhead_ms + ms.max(0) + start_ms * starts as i64;
         total.starts += starts;
     }
     total

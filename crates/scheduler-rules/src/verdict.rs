@@ -33,11 +33,11 @@ pub use self::causes::FailureCause;
 pub use self::early::EarlyJobs;
 use self::findings::JudgedRun;
 use crate::history::History;
-use crate::wording::{capitalised, counted, seconds};
+use crate::wording::{capitalised, count_with_noun, seconds};
 use crate::{check, version};
 
-const OUTDATED: &str = "This result is outdated, because an earlier release made the run with other faults.";
-const IDLE_MACHINE: &str = "Test on a machine that is otherwise idle.";
+const OUTDATED_REMARK: &str = "This result is outdated, because an earlier release made the run with other faults.";
+const IDLE_MACHINE_HINT: &str = "Test on a machine that is otherwise idle.";
 
 /// What happened to a tick, or why nothing was measured. The worst come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
@@ -177,8 +177,8 @@ pub struct AppVerdict {
 }
 
 impl AppVerdict {
-    pub fn inconclusive(why: impl Into<String>) -> AppVerdict {
-        AppVerdict::default().with(FindingKind::Inconclusive, why.into())
+    pub fn inconclusive(reason: impl Into<String>) -> AppVerdict {
+        AppVerdict::default().with_finding(FindingKind::Inconclusive, reason.into())
     }
 
     /// Returns the verdict of a fault that this set-up cannot have.
@@ -194,7 +194,7 @@ impl AppVerdict {
                 | Trial::Race
                 | Trial::ConnectionReset
         );
-        let why = match trial {
+        let reason = match trial {
             _ if (needs_store || needs_lab_store) && store.is_empty() => "The application has no store.",
             _ if needs_lab_store && store.of_the_lab().is_empty() => "This fault needs the lab's Postgres or Redis.",
             Trial::StoreEmptied if store.of_the_lab().is_empty() => "This fault needs the lab's Redis.",
@@ -203,7 +203,7 @@ impl AppVerdict {
             Trial::LateTimer | Trial::Race if !profile.is_aligned => "This fault needs a job that follows the clock.",
             _ => return None,
         };
-        Some(AppVerdict::default().with(FindingKind::NotApplicable, why.to_owned()))
+        Some(AppVerdict::default().with_finding(FindingKind::NotApplicable, reason.to_owned()))
     }
 
     pub fn of(history: &History) -> AppVerdict {
@@ -223,19 +223,20 @@ impl AppVerdict {
         }
         let run = history.judging_began_ms().map(|judging_began_ms| JudgedRun::new(history, judging_began_ms));
         match (run, &history.lab_problem) {
-            (Some(run), Some(why)) => assemble::broken_off(&run, why),
-            (None, Some(why)) => AppVerdict::inconclusive(why),
+            (Some(run), Some(reason)) => assemble::broken_off(&run, reason),
+            (None, Some(reason)) => AppVerdict::inconclusive(reason),
             (Some(run), None) if history.ended == Some(EndReason::Done) => match check::period_under_load(history) {
-                Some(why) => {
-                    AppVerdict { is_under_load: true, ..AppVerdict::inconclusive(format!("{why} {IDLE_MACHINE}")) }
-                }
+                Some(reason) => AppVerdict {
+                    is_under_load: true,
+                    ..AppVerdict::inconclusive(format!("{reason} {IDLE_MACHINE_HINT}"))
+                },
                 None => assemble::verdict(&run),
             },
             (_, None) => AppVerdict::inconclusive("The run was broken off."),
         }
     }
 
-    fn with(mut self, kind: FindingKind, sentence: String) -> AppVerdict {
+    fn with_finding(mut self, kind: FindingKind, sentence: String) -> AppVerdict {
         self.kinds.insert(kind);
         self.sentences.push(sentence);
         self
@@ -279,9 +280,9 @@ impl AppVerdict {
 
     /// Derives the outcomes from the kinds of findings again. The first rules recorded only the nightly ones.
     pub(crate) fn recompute_outcomes(&mut self) {
-        for struck in &mut self.strikes {
-            struck.nightly.get_or_insert(struck.outcome);
-            struck.outcome = FindingKind::worst(&struck.kinds);
+        for strike_result in &mut self.strikes {
+            strike_result.nightly.get_or_insert(strike_result.outcome);
+            strike_result.outcome = FindingKind::worst(&strike_result.kinds);
         }
         if let Some(summary) = &mut self.outcome {
             summary.outcome = FindingKind::worst(&self.kinds);
@@ -291,11 +292,11 @@ impl AppVerdict {
     /// The verdict with the [nightly](StrikeResult::nightly) outcomes, for a page that compares it with a night of the
     /// lesson.
     pub fn nightly(mut self) -> AppVerdict {
-        for struck in &mut self.strikes {
-            struck.outcome = struck.nightly_outcome();
+        for strike_result in &mut self.strikes {
+            strike_result.outcome = strike_result.nightly_outcome();
         }
         if let (Some(summary), Some(worst)) =
-            (&mut self.outcome, self.strikes.iter().map(|struck| struck.outcome).max())
+            (&mut self.outcome, self.strikes.iter().map(|strike_result| strike_result.outcome).max())
         {
             summary.outcome = worst;
         }
@@ -305,7 +306,7 @@ impl AppVerdict {
     /// How many strikes had the run's outcome, and how many there were.
     pub fn strike_count(&self) -> (usize, usize) {
         let outcome = self.outcome.as_ref().map(|summary| summary.outcome);
-        (self.strikes.iter().filter(|struck| Some(struck.outcome) == outcome).count(), self.strikes.len())
+        (self.strikes.iter().filter(|strike_result| Some(strike_result.outcome) == outcome).count(), self.strikes.len())
     }
 
     /// What stands beside the outcome. Skipped ticks have their count, if the job follows the clock.
@@ -326,13 +327,15 @@ impl AppVerdict {
         } else {
             details.extend(summary.notes.iter().map(|note| note.title().to_owned()));
         }
-        details.extend(is_counted.then(|| format!("{} skipped", counted(self.skipped, "tick"))));
+        details.extend(is_counted.then(|| format!("{} skipped", count_with_noun(self.skipped, "tick"))));
         details.extend(self.delay_ms.map(|delay_ms| format!("delayed by up to {}", seconds(delay_ms))));
         details.extend(self.is_under_load.then(|| "under load".to_owned()));
         details.extend(self.timer_late_ms.map(|late_ms| format!("timer {} late", seconds(late_ms))));
         details.extend(self.repeated_during_start.then(|| "a repeat during the start".to_owned()));
         details.extend(self.never_back.iter().map(|name| format!("{name} never came back")));
-        details.extend((self.untried > 0).then(|| format!("{} left out", counted(self.untried as usize, "strike"))));
+        details.extend(
+            (self.untried > 0).then(|| format!("{} left out", count_with_noun(self.untried as usize, "strike"))),
+        );
         details
     }
 
@@ -367,8 +370,11 @@ fn remarks(history: &History, has_flaw: bool) -> Vec<String> {
         .app_problems
         .iter()
         .filter(|(app_problem, _)| !is_reported_elsewhere(*app_problem) && kinds.insert(*app_problem));
-    let untried =
-        history.untried.iter().map(|&(strikes, why)| capitalised(&format!("{}.", Note::Untried { strikes, why })));
-    let outdated = (history.rules < version::of_fault(history.trial, &history.profile)).then(|| OUTDATED.to_owned());
+    let untried = history
+        .untried
+        .iter()
+        .map(|&(strikes, reason)| capitalised(&format!("{}.", Note::Untried { strikes, why: reason })));
+    let outdated =
+        (history.rules < version::of_fault(history.trial, &history.profile)).then(|| OUTDATED_REMARK.to_owned());
     app_problems.map(|(_, text)| text.clone()).chain(untried).chain(outdated).collect()
 }

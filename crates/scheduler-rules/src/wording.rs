@@ -15,25 +15,25 @@ pub(crate) fn seconds(ms: i64) -> String {
 }
 
 /// Like [`seconds`], but in milliseconds below a second.
-pub(crate) fn short_time(ms: i64) -> String {
+pub(crate) fn short_duration(ms: i64) -> String {
     if ms < 1000 { format!("{ms} ms") } else { seconds(ms) }
 }
 
 /// The time of day in UTC.
-pub(crate) fn clock(unix_ms: i64) -> String {
+pub(crate) fn time_of_day(unix_ms: i64) -> String {
     DateTime::from_timestamp_millis(unix_ms).unwrap_or_default().format("%H:%M:%S").to_string()
 }
 
 /// Names a tick or one of its items, without the article.
-pub(crate) fn tick_of(slot: &Slot) -> String {
+pub(crate) fn tick_label(slot: &Slot) -> String {
     match item::of(slot) {
-        Some(item) => format!("item `{item}` of {}", clock(slot.fire_ms)),
-        None => format!("tick of {}", clock(slot.fire_ms)),
+        Some(item) => format!("item `{item}` of {}", time_of_day(slot.fire_ms)),
+        None => format!("tick of {}", time_of_day(slot.fire_ms)),
     }
 }
 
 /// As in "1 tick" and "2 ticks".
-pub(crate) fn counted(count: usize, thing: &str) -> String {
+pub(crate) fn count_with_noun(count: usize, thing: &str) -> String {
     format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn capitalised(text: &str) -> String {
 }
 
 /// Joins items as in "A, B and C".
-pub(crate) fn listed<'a>(items: impl IntoIterator<Item = &'a str>) -> String {
+pub(crate) fn join_with_and<'a>(items: impl IntoIterator<Item = &'a str>) -> String {
     let items: Vec<&str> = items.into_iter().collect();
     match items.split_last() {
         Some((last, first)) if !first.is_empty() => format!("{} and {last}", first.join(", ")),

@@ -4,8 +4,9 @@ use domain::lock_request::LockKind;
 
 use crate::verdict::{AppVerdict, FailureCause};
 
+/// The change that removes `cause`. It begins in lower case, because it continues a sentence.
 pub(super) fn fix_for(cause: FailureCause, verdict: &AppVerdict) -> &'static str {
-    let is = |kind| verdict.lock == Some(kind);
+    let lock_is = |kind| verdict.lock == Some(kind);
     match cause {
         FailureCause::NeverGranted => {
             "find out why the store refuses that request. An old lock may still stand, the application's start or `setup` \
@@ -36,7 +37,7 @@ pub(super) fn fix_for(cause: FailureCause, verdict: &AppVerdict) -> &'static str
             "the lock is released before the work ends, because ShedLock unlocks when the method returns. Let the method \
              wait for every thread or future that it starts."
         }
-        FailureCause::ReleasedEarly if is(LockKind::Transaction) => {
+        FailureCause::ReleasedEarly if lock_is(LockKind::Transaction) => {
             "the lock is released before the work ends, because it ends with its transaction. Begin a transaction before \
              you take it, and commit only when all of the work has ended."
         }
@@ -44,11 +45,11 @@ pub(super) fn fix_for(cause: FailureCause, verdict: &AppVerdict) -> &'static str
             "the lock is released before the work ends. Do all of the work while you hold it, and wait for every thread, \
              task or promise that the job starts."
         }
-        FailureCause::NeverReleased if is(LockKind::Advisory) => {
+        FailureCause::NeverReleased if lock_is(LockKind::Advisory) => {
             "an advisory lock has no lease, and stays held while its connection is open. Unlock it on that connection \
              when the job ends, also after an error."
         }
-        FailureCause::NeverReleased if is(LockKind::Transaction) => {
+        FailureCause::NeverReleased if lock_is(LockKind::Transaction) => {
             "this lock stays held while its transaction is open. Commit or roll back when the job ends, also after an error."
         }
         FailureCause::NeverReleased => {
@@ -160,7 +161,7 @@ pub(super) fn fix_for(cause: FailureCause, verdict: &AppVerdict) -> &'static str
             "each deployment can lose a tick, because the application goes on after SIGTERM until it is killed. Stop \
              taking new ticks, and exit when the running job has finished."
         }
-        FailureCause::JobCutShort if verdict.uses_shedlock && is(LockKind::Key) => {
+        FailureCause::JobCutShort if verdict.uses_shedlock && lock_is(LockKind::Key) => {
             "each deployment can lose a tick, because Spring did not wait for the running job. Set \
              `spring.lifecycle.timeout-per-shutdown-phase` above its longest run, and with virtual threads declare a \
              ThreadPoolTaskScheduler bean. Leave `spring.task.scheduling.shutdown.await-termination` off, or Spring \

@@ -8,11 +8,13 @@ use domain::ids::Endpoint;
 use domain::lock_request::{LockRequest, Operation};
 
 use super::History;
-use crate::requests::{self, RequestPattern, begins_with};
+use crate::requests::{self, RequestPattern, begins_with_any};
 use crate::wording::quoted;
 
-const MAX_QUEUED: usize = 100;
-const LOOKUPS: &str = "select get mget hget hgetall exists hexists sismember zscore zrange zrangebyscore ttl pttl";
+/// How many requests back the commands of a Redis `MULTI` are looked for.
+const MAX_QUEUED_COMMANDS: usize = 100;
+const READ_COMMANDS: &str =
+    "select get mget hget hgetall exists hexists sismember zscore zrange zrangebyscore ttl pttl";
 
 /// The time in which a fault was in force.
 #[derive(Clone, Debug)]
@@ -71,11 +73,11 @@ impl StoreRequest {
     /// Whether it is a `SETNX`, or a `SET` with `NX`.
     pub fn claims_key(&self) -> bool {
         let has_nx = self.text.split(' ').skip(2).any(|word| word.eq_ignore_ascii_case("NX"));
-        begins_with(&self.text, "setnx") || (begins_with(&self.text, "set") && has_nx)
+        begins_with_any(&self.text, "setnx") || (begins_with_any(&self.text, "set") && has_nx)
     }
 
     /// `None` if the reply does not tell. What a script's reply means is up to its author.
-    pub fn claim(&self) -> Option<ClaimReply> {
+    pub fn claim_reply(&self) -> Option<ClaimReply> {
         let reply = self.reply.as_deref()?;
         if self.claims_key() || self.text.to_ascii_lowercase().contains("pg_try_advisory") {
             return match reply {
@@ -90,15 +92,15 @@ impl StoreRequest {
         Some(if self.rows_written()? == 0 { ClaimReply::Refused } else { ClaimReply::Granted })
     }
 
-    pub fn is(&self, operation: Operation) -> bool {
+    pub fn has_operation(&self, operation: Operation) -> bool {
         self.lock.as_ref().is_some_and(|lock| lock.operation == operation)
     }
 
     pub fn is_refusal(&self) -> bool {
-        self.is(Operation::Take) && self.has_succeeded() == Some(false)
+        self.has_operation(Operation::Take) && self.has_succeeded() == Some(false)
     }
 
-    pub fn is_for(&self, name: &str) -> bool {
+    pub fn is_for_lock(&self, name: &str) -> bool {
         self.lock.as_ref().is_some_and(|lock| lock.name == name)
     }
 
@@ -108,9 +110,10 @@ impl StoreRequest {
     }
 
     /// ShedLock takes a lock with an insert at first, and with an update from then on.
-    pub fn asks_like(&self, other: &StoreRequest) -> bool {
-        let is_for_same = other.is(Operation::Take) && other.lock.as_ref().is_some_and(|lock| self.is_for(&lock.name));
-        (self.is(Operation::Take) && is_for_same) || self.pattern() == other.pattern()
+    pub fn is_same_kind_as(&self, other: &StoreRequest) -> bool {
+        let is_for_same = other.has_operation(Operation::Take)
+            && other.lock.as_ref().is_some_and(|lock| self.is_for_lock(&lock.name));
+        (self.has_operation(Operation::Take) && is_for_same) || self.pattern() == other.pattern()
     }
 
     pub fn lease_ms(&self) -> Option<i64> {
@@ -120,11 +123,11 @@ impl StoreRequest {
     /// A query that calls a function, locks rows or has a further statement may do more.
     pub fn only_reads(&self) -> bool {
         let is_simple = !self.text.contains(['(', ';']) && !self.text.to_ascii_lowercase().contains(" for ");
-        is_simple && begins_with(&self.text, LOOKUPS)
+        is_simple && begins_with_any(&self.text, READ_COMMANDS)
     }
 
     /// Whether it certainly takes no lock.
-    pub fn is_plain(&self) -> bool {
+    pub fn takes_no_lock(&self) -> bool {
         self.only_reads() || self.is_unconditional_write()
     }
 
@@ -135,7 +138,7 @@ impl StoreRequest {
 
     /// As in "A sent `SETNX a 1`, and got `0`".
     pub fn in_words(&self) -> String {
-        format!("{} sent {}", self.replica, self.with_reply())
+        format!("{} sent {}", self.replica, self.quoted_with_reply())
     }
 
     pub fn rows_written(&self) -> Option<u64> {
@@ -144,7 +147,7 @@ impl StoreRequest {
     }
 
     /// As in "`SETNX a 1`, and got `0`".
-    pub fn with_reply(&self) -> String {
+    pub fn quoted_with_reply(&self) -> String {
         match &self.reply {
             Some(reply) if reply.is_empty() => format!("{}, and got an empty reply", quoted(&self.text)),
             Some(reply) => format!("{}, and got {}", quoted(&self.text), quoted(reply)),
@@ -182,32 +185,33 @@ impl History {
         self.stores_used.insert(*endpoint);
         let id = (replica.clone(), *endpoint, *connection, *nth);
         if *direction == Direction::Reply {
-            if let Some(index) = self.unanswered.remove(&id) {
-                self.requests[index].reply = Some(text.clone());
-                self.requests[index].reply_seq = event.seq;
-            } else {
-                // After queued commands, the next reply without a request of its own is that to EXEC.
-                let own = self.requests.iter_mut().rev().take(MAX_QUEUED).filter(|one| one.connection == *connection);
-                let queued = own.map_while(|one| one.reply.as_mut().filter(|reply| *reply == "QUEUED"));
-                queued.for_each(|reply| *reply += &format!(", then from EXEC: {text}"));
+            match self.unanswered_requests.remove(&id) {
+                Some(index) => {
+                    self.requests[index].reply = Some(text.clone());
+                    self.requests[index].reply_seq = event.seq;
+                }
+                None => self.add_exec_reply(*connection, text),
             }
             return;
         }
         let at_ms = self.wall_ms(event.at_us);
-        let has_statement =
-            |names| *endpoint == Endpoint::Postgres && text.split(';').any(|one| begins_with(one, names));
-        let mut open = self.transactions.remove(connection);
+        let has_statement = |names| {
+            *endpoint == Endpoint::Postgres && text.split(';').any(|statement| begins_with_any(statement, names))
+        };
+        let mut transaction_requests = self.open_transactions.remove(connection);
         if has_statement("begin start") {
-            open.get_or_insert_default();
+            transaction_requests.get_or_insert_default();
         }
         if !requests::is_housekeeping(*endpoint, text) {
-            if let Some(open) = &mut open {
-                open.push(self.requests.len());
+            if let Some(transaction_requests) = &mut transaction_requests {
+                transaction_requests.push(self.requests.len());
             }
-            if self.locks.learn(*endpoint, text) {
-                self.requests.iter_mut().for_each(|one| one.lock = self.locks.read(one.store, &one.text));
+            if self.lock_reader.learn(*endpoint, text) {
+                self.requests
+                    .iter_mut()
+                    .for_each(|request| request.lock = self.lock_reader.read(request.store, &request.text));
             }
-            self.unanswered.insert(id, self.requests.len());
+            self.unanswered_requests.insert(id, self.requests.len());
             self.requests.push(StoreRequest {
                 replica: replica.clone(),
                 store: *endpoint,
@@ -217,32 +221,41 @@ impl History {
                 connection: *connection,
                 seq: event.seq,
                 reply_seq: u64::MAX,
-                lock: self.locks.read(*endpoint, text),
-                transaction: if open.is_some() {
+                lock: self.lock_reader.read(*endpoint, text),
+                transaction: if transaction_requests.is_some() {
                     TransactionState::Open
                 } else {
                     TransactionState::Committed { at_ms }
                 },
             });
         }
-        let Some(open) = open else { return };
+        let Some(transaction_requests) = transaction_requests else { return };
         let end = if has_statement("commit end") {
             TransactionState::Committed { at_ms }
         } else if text.trim_end_matches(';').eq_ignore_ascii_case("rollback") {
             TransactionState::RolledBack
         } else {
-            self.transactions.insert(*connection, open);
+            self.open_transactions.insert(*connection, transaction_requests);
             return;
         };
-        for index in open {
+        for index in transaction_requests {
             self.requests[index].transaction = end;
+        }
+    }
+
+    /// After queued commands, the next reply without a request of its own is that to EXEC. Adds it to their replies.
+    fn add_exec_reply(&mut self, connection: u64, text: &str) {
+        let recent = self.requests.iter_mut().rev().take(MAX_QUEUED_COMMANDS);
+        let on_connection = recent.filter(|request| request.connection == connection);
+        for reply in on_connection.map_while(|request| request.reply.as_mut().filter(|reply| *reply == "QUEUED")) {
+            *reply += &format!(", then from EXEC: {text}");
         }
     }
 
     /// Whether a fault concerned this replica or a store in that time.
     pub(crate) fn has_fault(&self, replica: &str, from_ms: i64, until_ms: i64) -> bool {
-        let mut faults = self.faults.values().filter(|span| span.overlaps(from_ms, until_ms));
-        faults.any(|span| span.what.replica().is_none_or(|name| name == replica))
+        let mut faults = self.faults.values().filter(|period| period.overlaps(from_ms, until_ms));
+        faults.any(|period| period.what.replica().is_none_or(|name| name == replica))
     }
 
     pub(crate) fn requests_in(&self, times_ms: impl RangeBounds<i64>) -> impl Iterator<Item = &StoreRequest> {
@@ -250,12 +263,12 @@ impl History {
     }
 
     pub(crate) fn faults_on<'a>(&'a self, replica: &'a str) -> impl Iterator<Item = &'a FaultPeriod> {
-        self.faults.values().filter(move |span| span.what.replica() == Some(replica))
+        self.faults.values().filter(move |period| period.what.replica() == Some(replica))
     }
 
     /// How long a replica has waited for a core since then.
     pub fn waited_ms(&self, replica: &str, since_ms: i64) -> i64 {
-        let own = self.cpu_waits.iter().filter(|wait| wait.replica == replica && wait.at_ms >= since_ms);
-        own.fold(0, |sum, wait| sum.saturating_add(wait.waited_ms))
+        let own_waits = self.cpu_waits.iter().filter(|wait| wait.replica == replica && wait.at_ms >= since_ms);
+        own_waits.fold(0, |sum, wait| sum.saturating_add(wait.waited_ms))
     }
 }

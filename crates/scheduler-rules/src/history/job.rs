@@ -20,8 +20,7 @@ pub struct JobExecution<'a> {
     pub is_complete: bool,
     pub naming: TickNaming,
     pub has_idempotency_key: bool,
-    /// Equal for equal idempotency keys.
-    pub(crate) key_number: Option<usize>,
+    pub(crate) idempotency_key_id: Option<usize>,
     /// The number of the event with which it began.
     pub(crate) seq: u64,
     pub(crate) attempt: &'a AttemptId,
@@ -31,7 +30,7 @@ pub struct JobExecution<'a> {
 
 impl JobExecution<'_> {
     pub(crate) fn shares_key_with(&self, other: &JobExecution) -> bool {
-        self.has_idempotency_key && other.has_idempotency_key && self.key_number == other.key_number
+        self.has_idempotency_key && other.has_idempotency_key && self.idempotency_key_id == other.idempotency_key_id
     }
 
     /// How long before its planned time it began. It is negative for a job that began after it.

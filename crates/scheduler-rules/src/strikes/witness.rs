@@ -29,20 +29,23 @@ pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Opti
         | StrikePlan::OutageInJob(_)
         | StrikePlan::RollingRestart
         | StrikePlan::RestartStore(_)
-        | StrikePlan::FailOver(_) => context.in_job(context.faults().next().map(|span| span.asked_ms)),
-        StrikePlan::FlushRedis => context.in_job(history.flushed_ms),
-        StrikePlan::LateJobFailure(_) => context.late_retry(),
+        | StrikePlan::FailOver(_) => {
+            context.witness_in_job(context.faults_of_strike().next().map(|fault| fault.asked_ms))
+        }
+        StrikePlan::FlushRedis => context.witness_in_job(history.flushed_ms),
+        StrikePlan::LateJobFailure(_) => context.witness_late_retry(),
         StrikePlan::OutageAcrossTick(..)
         | StrikePlan::KillAcrossTick(_)
         | StrikePlan::AllDown
-        | StrikePlan::StoreAcrossTick(_) => context.across_tick(),
-        StrikePlan::RestartAtTick(..) => {
-            seen_if(context.faults().any(|span| span.asked_ms <= context.strike.tick_ms), IntendedSituation::BeforeTick)
-        }
-        StrikePlan::LateRollingRestart => context.late_in_interval(),
-        StrikePlan::SlowStart => context.tick_during_start(),
-        StrikePlan::LongJob => context.long_job(),
-        StrikePlan::LateTimer(_) => context.late_timer(),
+        | StrikePlan::StoreAcrossTick(_) => context.witness_across_tick(),
+        StrikePlan::RestartAtTick(..) => seen_if(
+            context.faults_of_strike().any(|fault| fault.asked_ms <= context.strike.tick_ms),
+            IntendedSituation::BeforeTick,
+        ),
+        StrikePlan::LateRollingRestart => context.witness_late_in_interval(),
+        StrikePlan::SlowStart => context.witness_tick_during_start(),
+        StrikePlan::LongJob => context.witness_long_job(),
+        StrikePlan::LateTimer(_) => context.witness_late_timer(),
         StrikePlan::Race { .. } => race::witness(&context),
         StrikePlan::ResetConnections(_) => match context.strike.target {
             Some(TargetStatus::Absent) => Witness::RuledOut(DesignTrait::NoConnection),
@@ -97,9 +100,9 @@ pub fn finished(history: &History, tick_ms: i64) -> Option<(i64, &str)> {
 /// When a replica sent its first request after its job, unless that is only a poll. It may free the lock.
 pub fn released_ms(history: &History, replica: &str, tick_ms: i64, ended_ms: i64) -> Option<i64> {
     let period_ms = history.profile.period_ms();
-    let next = history.requests_in(ended_ms..tick_ms + period_ms * 3 / 4).find(|one| one.replica == replica)?;
+    let next = history.requests_in(ended_ms..tick_ms + period_ms * 3 / 4).find(|request| request.replica == replica)?;
     let pattern = next.pattern();
-    let is_poll = history.requests_in(tick_ms - period_ms / 4..ended_ms).any(|one| one.pattern() == pattern);
+    let is_poll = history.requests_in(tick_ms - period_ms / 4..ended_ms).any(|request| request.pattern() == pattern);
     if is_poll { None } else { Some(next.at_ms) }
 }
 
@@ -114,19 +117,20 @@ pub fn retries_ms(history: &History, tick_ms: i64) -> Vec<i64> {
     let mut jobs = history.jobs();
     jobs.retain(|job| job.tick_ms == tick_ms);
     let work_ms = history.profile.work_ms();
-    let follows = |job: &JobExecution, earlier: &JobExecution| {
+    let is_retry_of = |job: &JobExecution, earlier: &JobExecution| {
         // Another replica's timer is only a moment behind.
         let is_after =
             earlier.ended_ms.is_some_and(|ms| ms <= job.began_ms) || job.began_ms > earlier.began_ms + work_ms;
         earlier.seq < job.seq && earlier.item == job.item && is_after
     };
-    jobs.iter().filter(|job| jobs.iter().any(|earlier| follows(job, earlier))).map(|job| job.began_ms).collect()
+    jobs.iter().filter(|job| jobs.iter().any(|earlier| is_retry_of(job, earlier))).map(|job| job.began_ms).collect()
 }
 
-fn seen_if(holds: bool, situation: IntendedSituation) -> Witness {
-    if holds { Witness::Seen(situation) } else { Witness::Missed(situation) }
+fn seen_if(was_seen: bool, situation: IntendedSituation) -> Witness {
+    if was_seen { Witness::Seen(situation) } else { Witness::Missed(situation) }
 }
 
+/// The newest strike of a run, with what is needed to find its witness.
 struct StrikeContext<'a> {
     history: &'a History,
     strike: &'a LoggedStrike,
@@ -135,8 +139,8 @@ struct StrikeContext<'a> {
 }
 
 impl StrikeContext<'_> {
-    fn faults(&self) -> impl Iterator<Item = &FaultPeriod> {
-        self.history.faults.values().filter(|span| span.asked_ms >= self.strike.at_ms)
+    fn faults_of_strike(&self) -> impl Iterator<Item = &FaultPeriod> {
+        self.history.faults.values().filter(|fault| fault.asked_ms >= self.strike.at_ms)
     }
 
     fn jobs_of_tick(&self) -> impl Iterator<Item = &JobExecution<'_>> {
@@ -154,38 +158,43 @@ impl StrikeContext<'_> {
         })
     }
 
-    fn in_job(&self, fault_ms: Option<i64>) -> Witness {
+    fn witness_in_job(&self, fault_ms: Option<i64>) -> Witness {
         seen_if(
             fault_ms.is_some_and(|ms| ms >= self.strike.at_ms && self.is_struck_job_running(ms)),
             IntendedSituation::InJob,
         )
     }
 
-    fn across_tick(&self) -> Witness {
-        let covers = |span: &FaultPeriod| {
+    fn witness_across_tick(&self) -> Witness {
+        let covers_tick = |fault: &FaultPeriod| {
             // A replica is stopped at once, however long it then takes to die.
-            let is_instant = matches!(span.what, Fault::Kill { process: ProcessName::Replica(_) });
-            let from_ms = if is_instant { span.asked_ms } else { span.done_ms };
-            (from_ms..span.until_ms).contains(&self.strike.tick_ms)
+            let is_instant = matches!(fault.what, Fault::Kill { process: ProcessName::Replica(_) });
+            let from_ms = if is_instant { fault.asked_ms } else { fault.done_ms };
+            (from_ms..fault.until_ms).contains(&self.strike.tick_ms)
         };
-        seen_if(self.faults().next().is_some() && self.faults().all(covers), IntendedSituation::AcrossTick)
+        seen_if(
+            self.faults_of_strike().next().is_some() && self.faults_of_strike().all(covers_tick),
+            IntendedSituation::AcrossTick,
+        )
     }
 
-    fn late_in_interval(&self) -> Witness {
-        let Some(span) = self.faults().next() else { return Witness::Missed(IntendedSituation::LateInInterval) };
+    fn witness_late_in_interval(&self) -> Witness {
+        let Some(fault) = self.faults_of_strike().next() else {
+            return Witness::Missed(IntendedSituation::LateInInterval);
+        };
         let least_ms = self.history.profile.period_ms() * 3 / 4;
-        let last = self.jobs.iter().rfind(|job| job.began_ms <= span.asked_ms);
-        seen_if(last.is_some_and(|job| span.asked_ms - job.tick_ms >= least_ms), IntendedSituation::LateInInterval)
+        let last = self.jobs.iter().rfind(|job| job.began_ms <= fault.asked_ms);
+        seen_if(last.is_some_and(|job| fault.asked_ms - job.tick_ms >= least_ms), IntendedSituation::LateInInterval)
     }
 
-    fn tick_during_start(&self) -> Witness {
-        let has_job = |span: &FaultPeriod| {
-            self.jobs.iter().any(|job| job.is_complete && (span.done_ms..span.until_ms).contains(&job.began_ms))
+    fn witness_tick_during_start(&self) -> Witness {
+        let has_job = |fault: &FaultPeriod| {
+            self.jobs.iter().any(|job| job.is_complete && (fault.done_ms..fault.until_ms).contains(&job.began_ms))
         };
-        seen_if(self.faults().any(has_job), IntendedSituation::TickDuringStart)
+        seen_if(self.faults_of_strike().any(has_job), IntendedSituation::TickDuringStart)
     }
 
-    fn long_job(&self) -> Witness {
+    fn witness_long_job(&self) -> Witness {
         if self.is_struck_job_running(self.next_tick_ms()) {
             Witness::Seen(IntendedSituation::LongJob)
         } else if self.jobs_of_tick().any(|job| !job.is_complete) {
@@ -201,14 +210,14 @@ impl StrikeContext<'_> {
         self.history.profile.is_aligned && relies_on_key && !retries_ms(self.history, self.strike.tick_ms).is_empty()
     }
 
-    fn late_retry(&self) -> Witness {
+    fn witness_late_retry(&self) -> Witness {
         match retries_ms(self.history, self.strike.tick_ms).last() {
             None => Witness::RuledOut(DesignTrait::NoRetry),
             Some(began_ms) => seen_if(*began_ms >= self.next_tick_ms() - EARLY_MS, IntendedSituation::LateRetry),
         }
     }
 
-    fn late_timer(&self) -> Witness {
+    fn witness_late_timer(&self) -> Witness {
         let history = self.history;
         let tick_ms = self.strike.tick_ms;
         let Some(timer) = history.late_timers.last() else { return Witness::Missed(IntendedSituation::JobFinished) };

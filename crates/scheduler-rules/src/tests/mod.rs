@@ -220,7 +220,7 @@ impl LogBuilder {
     }
 
     fn request(&mut self, at_s: f64, replica: &str, text: &str) -> &mut LogBuilder {
-        let is_sql = crate::requests::begins_with(text, "update select insert delete begin commit");
+        let is_sql = crate::requests::begins_with_any(text, "update select insert delete begin commit");
         let endpoint = if is_sql { Endpoint::Postgres } else { Endpoint::Redis(1) };
         let source = Source::Link { replica: replica.to_owned(), endpoint };
         let text = text.to_owned();

@@ -15,17 +15,17 @@ use domain::outcome::{Summary, TickNote, TickOutcome};
 
 use super::blame::StrikeBlame;
 use super::findings::{JudgedRun, TickFinding};
-use super::{AppVerdict, FailureCause, FindingKind, IDLE_MACHINE, causes, unexplained};
-use crate::advice::{self, ONE_REPLICA};
+use super::{AppVerdict, FailureCause, FindingKind, IDLE_MACHINE_HINT, causes, unexplained};
+use crate::advice::{self, ONE_REPLICA_NOTE};
 use crate::history::{History, StoreRequest};
 use crate::load;
 use crate::strikes::witness;
-use crate::wording::{capitalised, clock, quoted, seconds, tick_of};
+use crate::wording::{capitalised, quoted, seconds, tick_label, time_of_day};
 
-const REPEAT_AT_START: &str =
+const REPEAT_AT_START_NOTE: &str =
     "While the replicas started, a tick was paid more than once. That was before the fault, so it does not count here.";
-const WRONG_RELEASE: &str = "The release is wrong, although no tick came to harm in the run without a fault.";
-const HARM_IN_BASELINE: &str = "A plain restart or kill, with no request disturbed, also harmed a tick. Harm of that \
+const WRONG_RELEASE_NOTE: &str = "The release is wrong, although no tick came to harm in the run without a fault.";
+const HARM_IN_BASELINE_NOTE: &str = "A plain restart or kill, with no request disturbed, also harmed a tick. Harm of that \
      kind does not count here: rolling-restart and kill-in-job judge it.";
 
 /// Judges a run that the lab could not bring to its end. A double payment after an earlier strike still counts.
@@ -40,7 +40,7 @@ pub(super) fn broken_off(run: &JudgedRun, why: &str) -> AppVerdict {
 
 /// Judges a run whose job never began, because the store `refused` all requests for its lock.
 pub(super) fn never_granted(history: &History, refused: &[&StoreRequest]) -> AppVerdict {
-    let example = refused.last().map(|last| format!(": {} sent {}", last.replica, last.with_reply()));
+    let example = refused.last().map(|last| format!(": {} sent {}", last.replica, last.quoted_with_reply()));
     let mut sentence = format!(
         "The job never ran. The replicas asked the store once in each period, and it refused all {} requests{}.",
         refused.len(),
@@ -58,9 +58,10 @@ pub(super) fn never_granted(history: &History, refused: &[&StoreRequest]) -> App
         lock,
         ..AppVerdict::default()
     }
-    .with(FindingKind::Skipped, sentence)
+    .with_finding(FindingKind::Skipped, sentence)
 }
 
+/// Judges a run in which judging has begun.
 pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
     let history = run.history;
     let blame = StrikeBlame::new(run);
@@ -71,13 +72,13 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
     if run.results.is_empty() && blame.findings.is_empty() {
         return AppVerdict::inconclusive("The run ended before any tick could be judged.");
     }
-    let mut causes = causes::of(run, &blame.findings);
+    let mut causes = causes::find_all(run, &blame.findings);
 
     let mut verdict = AppVerdict {
         ticks: run.results.clone(),
         worst_tick: blame.findings.first().map(|finding| finding.tick_ms).or(first.tick_ms),
         skipped: count_ticks(blame.findings.iter().filter(|finding| finding.kind == FindingKind::Skipped)),
-        refused: run.ignored().count(),
+        refused: run.ignored_repeats().count(),
         sends_idempotency_key: run.jobs.iter().any(|job| job.has_idempotency_key),
         is_by_arrival: run.jobs.iter().any(|job| job.naming == TickNaming::Arrival),
         pays_by_rows: history.pays_by_rows(),
@@ -87,15 +88,15 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
         untried: history.untried.iter().fold(0, |sum, (strikes, _)| sum.saturating_add(*strikes)),
         timer_late_ms: history.late_timers.iter().map(|timer| timer.late_ms).max(),
         causes: causes.keys().copied().collect(),
-        first_cause: causes::first(run, &blame.findings, &causes),
+        first_cause: causes::first_to_remove(run, &blame.findings, &causes),
         lock: kind_of_lock(run),
         ..AppVerdict::default()
     };
-    for alike in blame.findings.chunk_by(|one, other| one.kind == other.kind) {
-        verdict = verdict.with(alike[0].kind, sentence(run, &blame, alike, strikes.len()));
+    for same_kind in blame.findings.chunk_by(|one, other| one.kind == other.kind) {
+        verdict = verdict.with_finding(same_kind[0].kind, describe_findings(run, &blame, same_kind, strikes.len()));
     }
     if verdict.kinds.is_empty() {
-        verdict = verdict.with(FindingKind::Once, all_paid(run, &blame));
+        verdict = verdict.with_finding(FindingKind::Once, all_paid_sentence(run, &blame));
     }
     verdict.strikes = strikes;
     if verdict.has(FindingKind::Gone) {
@@ -109,7 +110,7 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
         verdict.delay_ms = run.delay_ms();
         if history.trial == Trial::Healthy {
             verdict.wrong_release =
-                causes::releases::always_wrong_release(run).map(|seen| format!("{WRONG_RELEASE} {seen}"));
+                causes::releases::always_wrong_release(run).map(|evidence| format!("{WRONG_RELEASE_NOTE} {evidence}"));
         }
     } else {
         verdict.evidence = match verdict.first_cause {
@@ -121,22 +122,23 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
     verdict.sentences.extend(causes.into_values());
     verdict.sentences.extend(verdict.wrong_release.clone());
     verdict.sentences.extend(blame.load.clone());
-    verdict.sentences.extend(circumstances(run, &blame, &verdict));
-    verdict.sentences.extend(witnesses(history, &verdict));
+    verdict.sentences.extend(circumstance_sentences(run, &blame, &verdict));
+    verdict.sentences.extend(witness_sentences(history, &verdict));
     AppVerdict { outcome: Some(summary(run, &verdict)), ..verdict }
 }
 
 /// The evidence and the remedy, if the lock of a job has blocked all further ones before judging could begin.
 pub(crate) fn why_blocked(history: &History) -> Option<String> {
     let run = JudgedRun::new(history, history.now_ms);
-    let (cause, seen) = causes::releases::left_held(&run, run.jobs.last()?.began_ms + history.profile.period_ms() / 2)?;
+    let (cause, evidence) =
+        causes::releases::left_held(&run, run.jobs.last()?.began_ms + history.profile.period_ms() / 2)?;
     let verdict = AppVerdict {
         first_cause: Some(cause),
         lock: kind_of_lock(&run),
         uses_shedlock: uses_shedlock(history),
         ..AppVerdict::default()
     };
-    Some(format!("{seen} {}", advice::remedy(&verdict, "")?))
+    Some(format!("{evidence} {}", advice::remedy(&verdict, "")?))
 }
 
 fn uses_shedlock(history: &History) -> bool {
@@ -154,7 +156,7 @@ fn kind_of_lock(run: &JudgedRun) -> Option<LockKind> {
 fn inconclusive_verdict(history: &History, blame: &StrikeBlame) -> Option<AppVerdict> {
     let under_load = |what: &str, load: &str| AppVerdict {
         is_under_load: true,
-        ..AppVerdict::inconclusive(format!("{what} {load} {IDLE_MACHINE}"))
+        ..AppVerdict::inconclusive(format!("{what} {load} {IDLE_MACHINE_HINT}"))
     };
     if let (Some(finding), Some(load)) = (blame.explained_by_load.first(), &blame.load) {
         return Some(under_load(&finding.sentence, load));
@@ -174,7 +176,7 @@ fn inconclusive_verdict(history: &History, blame: &StrikeBlame) -> Option<AppVer
         return Some(AppVerdict::inconclusive(format!(
             "Nobody ran the tick of {}, for which the lab had stopped all replicas to make them meet. Let the scheduler \
              run a tick that is a few seconds late, or let the replicas poll more often.",
-            clock(tick_ms)
+            time_of_day(tick_ms)
         )));
     }
     if history.untried.iter().any(|(_, why)| *why == UntriedReason::NotRecovered) {
@@ -187,17 +189,17 @@ fn inconclusive_verdict(history: &History, blame: &StrikeBlame) -> Option<AppVer
 }
 
 /// What a good result rests on, and which strikes of a bad one have missed.
-fn witnesses(history: &History, verdict: &AppVerdict) -> Vec<String> {
+fn witness_sentences(history: &History, verdict: &AppVerdict) -> Vec<String> {
     let last_tries = history.strikes.iter().filter(|strike| !strike.is_tried_again);
-    let mut all: Vec<Witness> = last_tries.filter_map(|strike| strike.witness).collect();
+    let mut witnesses: Vec<Witness> = last_tries.filter_map(|strike| strike.witness).collect();
     let invites_retry = matches!(history.trial, Trial::KillAfterEffect | Trial::BankErrorAfterPaying);
     let is_retried = verdict.refused > 0
         || history.strikes.iter().any(|strike| !witness::retries_ms(history, strike.tick_ms).is_empty());
-    if invites_retry && !is_retried && !all.is_empty() {
-        all.push(Witness::RuledOut(DesignTrait::NoRetry));
+    if invites_retry && !is_retried && !witnesses.is_empty() {
+        witnesses.push(Witness::RuledOut(DesignTrait::NoRetry));
     }
     let mut sentences = Vec::new();
-    for witness in all {
+    for witness in witnesses {
         let sentence = capitalised(&format!("{witness}."));
         if (verdict.is_good() || matches!(witness, Witness::Missed(_))) && !sentences.contains(&sentence) {
             sentences.push(sentence);
@@ -208,7 +210,7 @@ fn witnesses(history: &History, verdict: &AppVerdict) -> Vec<String> {
 
 /// How long no replica was up under `all-down`.
 fn downtime_ms(history: &History) -> Option<i64> {
-    let killed = history.faults.values().rfind(|span| matches!(span.what, Fault::Kill { .. }))?;
+    let killed = history.faults.values().rfind(|fault| matches!(fault.what, Fault::Kill { .. }))?;
     Some(history.first_up_ms(killed.asked_ms)? - killed.asked_ms)
 }
 
@@ -217,28 +219,29 @@ fn count_ticks<'a>(findings: impl IntoIterator<Item = &'a TickFinding>) -> usize
 }
 
 /// Describes the first of some findings of the same kind, and counts the others.
-fn sentence(run: &JudgedRun, blame: &StrikeBlame, alike: &[TickFinding], strikes: usize) -> String {
-    let first = &alike[0];
+fn describe_findings(run: &JudgedRun, blame: &StrikeBlame, same_kind: &[TickFinding], strike_count: usize) -> String {
+    let first = &same_kind[0];
     let mut text = first.sentence.clone();
-    if let Some(strike) = blame.strike_of(first).filter(|_| strikes > 1 && !first.kind.is_good()) {
+    if let Some(strike) = blame.strike_of(first).filter(|_| strike_count > 1 && !first.kind.is_good()) {
         let whom = strike.replica.as_ref().map(|replica| format!(" {replica}")).unwrap_or_default();
         text += &format!(" The fault had struck{whom} {}.", strike.kind);
         if first.tick_ms >= strike.tick_ms + run.history.profile.period_ms() {
             text += " That strike was aimed at an earlier tick.";
         }
     }
-    let what = match first.kind {
+    let harm = match first.kind {
         FindingKind::Twice => "paid more than once",
         FindingKind::Lost => "never paid",
         FindingKind::Skipped => "skipped",
         FindingKind::Late => "late",
         _ => return text,
     };
-    let things = if count_ticks(alike) < alike.len() || !run.history.due_items.is_empty() { "items" } else { "ticks" };
-    if alike.len() > 1 { format!("{text} In all, {} {things} were {what}.", alike.len()) } else { text }
+    let unit =
+        if count_ticks(same_kind) < same_kind.len() || !run.history.due_items.is_empty() { "items" } else { "ticks" };
+    if same_kind.len() > 1 { format!("{text} In all, {} {unit} were {harm}.", same_kind.len()) } else { text }
 }
 
-fn all_paid(run: &JudgedRun, blame: &StrikeBlame) -> String {
+fn all_paid_sentence(run: &JudgedRun, blame: &StrikeBlame) -> String {
     if blame.also_in_baseline.iter().any(|finding| !finding.kind.is_good()) {
         return "No disturbed request did harm of its own.".to_owned();
     }
@@ -248,20 +251,20 @@ fn all_paid(run: &JudgedRun, blame: &StrikeBlame) -> String {
 }
 
 /// What a reader must know to weigh the result.
-fn circumstances(run: &JudgedRun, blame: &StrikeBlame, verdict: &AppVerdict) -> Vec<String> {
+fn circumstance_sentences(run: &JudgedRun, blame: &StrikeBlame, verdict: &AppVerdict) -> Vec<String> {
     let history = run.history;
     let mut sentences = Vec::new();
     if history.trial == Trial::RollingRestart && history.replicas() == 1 {
-        sentences.push(ONE_REPLICA.to_owned());
+        sentences.push(ONE_REPLICA_NOTE.to_owned());
     }
     if verdict.repeated_during_start {
-        sentences.push(REPEAT_AT_START.to_owned());
+        sentences.push(REPEAT_AT_START_NOTE.to_owned());
     }
     if blame.also_in_baseline.iter().any(|finding| !finding.kind.is_good()) {
-        sentences.push(HARM_IN_BASELINE.to_owned());
+        sentences.push(HARM_IN_BASELINE_NOTE.to_owned());
     }
-    if let Some(repeat) = run.ignored().next() {
-        let tick = tick_of(&repeat.slot);
+    if let Some(repeat) = run.ignored_repeats().next() {
+        let tick = tick_label(&repeat.slot);
         sentences.push(format!("{} ran the {tick} again, and the bank ignored the repeat.", repeat.attempt.replica));
     }
     if let Some(late_ms) = verdict.timer_late_ms {
@@ -290,7 +293,7 @@ fn summary(run: &JudgedRun, verdict: &AppVerdict) -> Summary {
         (TickNote::TicksOverlap, run.overlapping_ticks().is_some()),
         (TickNote::TicksSkipped, verdict.has(FindingKind::Skipped) || verdict.has(FindingKind::Gap)),
     ];
-    let notes = notes.into_iter().filter(|(_, holds)| *holds).map(|(note, _)| note).collect();
+    let notes = notes.into_iter().filter(|(_, applies)| *applies).map(|(note, _)| note).collect();
 
     // A tick has the outcome of its worst item.
     let mut ticks: BTreeMap<i64, Option<TickOutcome>> = BTreeMap::new();

@@ -43,9 +43,9 @@ impl<'a> StrikeBlame<'a> {
             load: None,
             dropped_in_race_ms: None,
         };
-        let all = run.findings();
+        let all_findings = run.findings();
         let mut seen_in_baseline = Vec::new();
-        for finding in &all {
+        for finding in &all_findings {
             // An undisturbed tick excuses nothing: what goes wrong there goes wrong without any fault.
             if let Some(Strike::BaselineRun { phase }) = blame.kind_of_strike(finding)
                 && *phase != AppPhase::Tick
@@ -54,7 +54,7 @@ impl<'a> StrikeBlame<'a> {
                 seen_in_baseline.push((*phase, finding.kind));
             }
         }
-        for finding in all {
+        for finding in all_findings {
             match blame.kind_of_strike(&finding) {
                 // To delay the retry, the lab holds the doomed job, perhaps for longer than its lock lasts.
                 Some(Strike::LateRetry) if finding.kind == FindingKind::Overlap => {}
@@ -70,35 +70,36 @@ impl<'a> StrikeBlame<'a> {
                 _ => blame.findings.push(finding),
             }
         }
-        blame.weigh_load();
+        blame.set_aside_findings_explained_by_load();
         blame
     }
 
     fn were_stopped_for_race(&self, tick_ms: i64) -> bool {
         let history = self.run.history;
-        let mut pauses = history.faults.values().filter(|span| matches!(span.what, Fault::Pause { .. }));
+        let mut pauses = history.faults.values().filter(|fault| matches!(fault.what, Fault::Pause { .. }));
         history.trial == Trial::Race
             && self.run.jobs.iter().all(|job| job.tick_ms != tick_ms)
-            && pauses.any(|span| span.overlaps(tick_ms, tick_ms))
+            && pauses.any(|fault| fault.overlaps(tick_ms, tick_ms))
     }
 
-    fn weigh_load(&mut self) {
-        let mut proven = BTreeSet::new();
+    /// Moves to `explained_by_load` the findings that are worse than the worst one which load cannot explain.
+    fn set_aside_findings_explained_by_load(&mut self) {
+        let mut proven_kinds = BTreeSet::new();
         for finding in &self.findings {
-            let load = self.load_at(finding);
+            let load = self.load_explanation(finding);
             if load.is_none() || finding.kind == FindingKind::Twice {
-                proven.insert(finding.kind);
+                proven_kinds.insert(finding.kind);
             }
             if self.load.is_none() {
                 self.load = load;
             }
         }
-        let proven = FindingKind::worst(&proven);
+        let worst_proven = FindingKind::worst(&proven_kinds);
         self.explained_by_load =
-            self.findings.extract_if(.., |finding| finding.kind.outcome() > Some(proven)).collect();
+            self.findings.extract_if(.., |finding| finding.kind.outcome() > Some(worst_proven)).collect();
     }
 
-    fn load_at(&self, finding: &TickFinding) -> Option<String> {
+    fn load_explanation(&self, finding: &TickFinding) -> Option<String> {
         let history = self.run.history;
         let period_ms = history.profile.period_ms();
         let tick_ms = finding.tick_ms;
@@ -124,7 +125,7 @@ impl<'a> StrikeBlame<'a> {
 
     pub fn strike_of(&self, finding: &TickFinding) -> Option<&'a LoggedStrike> {
         let strikes = &self.run.history.strikes;
-        strikes.get(index_at(strikes, finding.at_ms))
+        strikes.get(strike_index_at(strikes, finding.at_ms))
     }
 
     fn kind_of_strike(&self, finding: &TickFinding) -> Option<&'a Strike> {
@@ -137,23 +138,24 @@ impl<'a> StrikeBlame<'a> {
         let strikes = &self.run.history.strikes;
         let mut results = Vec::new();
         for index in 0..strikes.len().max(1) {
-            let struck = self.judge(index);
-            let is_baseline = matches!(struck.strike, Some(Strike::BaselineRun { .. }));
+            let result = self.result_of_strike(index);
+            let is_baseline = matches!(result.strike, Some(Strike::BaselineRun { .. }));
             let is_replaced = strikes.get(index).is_some_and(|strike| strike.is_tried_again);
-            if struck.outcome != TickOutcome::Once || !(is_baseline || is_replaced) {
-                results.push(struck);
+            if result.outcome != TickOutcome::Once || !(is_baseline || is_replaced) {
+                results.push(result);
             }
         }
         results
     }
 
-    fn judge(&self, index: usize) -> StrikeResult {
+    fn result_of_strike(&self, index: usize) -> StrikeResult {
         let history = self.run.history;
         let strike = history.strikes.get(index);
-        let tick_ms = strike.map_or(self.run.first_tick_ms, |strike| self.tick_of(strike));
+        let tick_ms = strike.map_or(self.run.first_tick_ms, |strike| self.struck_tick_ms(strike));
         let mut kinds = BTreeSet::new();
-        let mut nightly = BTreeSet::new();
-        for finding in self.findings.iter().filter(|finding| index_at(&history.strikes, finding.at_ms) == index) {
+        let mut nightly_kinds = BTreeSet::new();
+        for finding in self.findings.iter().filter(|finding| strike_index_at(&history.strikes, finding.at_ms) == index)
+        {
             kinds.insert(finding.kind);
             let is_nightly = match finding.kind {
                 FindingKind::Skipped | FindingKind::Late => {
@@ -163,7 +165,7 @@ impl<'a> StrikeBlame<'a> {
                 _ => true,
             };
             if is_nightly {
-                nightly.insert(finding.kind);
+                nightly_kinds.insert(finding.kind);
             }
         }
         if kinds.is_empty() {
@@ -177,13 +179,13 @@ impl<'a> StrikeBlame<'a> {
             outcome,
             kinds,
             is_good: outcome.is_good(),
-            nightly: Some(FindingKind::worst(&nightly)),
+            nightly: Some(FindingKind::worst(&nightly_kinds)),
             witness: strike.and_then(|strike| strike.witness),
         }
     }
 
     /// Without alignment, the strike has only estimated its tick.
-    fn tick_of(&self, strike: &LoggedStrike) -> Option<i64> {
+    fn struck_tick_ms(&self, strike: &LoggedStrike) -> Option<i64> {
         if self.run.history.profile.is_aligned {
             return Some(strike.tick_ms);
         }
@@ -191,6 +193,7 @@ impl<'a> StrikeBlame<'a> {
     }
 }
 
-fn index_at(strikes: &[LoggedStrike], at_ms: i64) -> usize {
+/// The index of the newest strike at `at_ms`, or 0 before the first.
+fn strike_index_at(strikes: &[LoggedStrike], at_ms: i64) -> usize {
     strikes.iter().rposition(|strike| strike.since_ms() <= at_ms).unwrap_or(0)
 }

@@ -134,9 +134,12 @@ impl FailureCause {
 /// A cause, with a sentence that says what the log shows of it.
 pub(crate) type CauseEvidence = (FailureCause, String);
 
-pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> BTreeMap<FailureCause, String> {
+/// All causes that the log shows for these findings, each with its evidence.
+pub(super) fn find_all(run: &JudgedRun, findings: &[TickFinding]) -> BTreeMap<FailureCause, String> {
     let mut causes = BTreeMap::new();
-    for (cause, sentence) in [stops::of(run, findings), repeats::of(run, findings), misses::of(run, findings)].concat()
+    for (cause, sentence) in
+        [stops::find_causes(run, findings), repeats::find_causes(run, findings), misses::find_causes(run, findings)]
+            .concat()
     {
         causes.entry(cause).or_insert(sentence);
     }
@@ -144,22 +147,22 @@ pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> BTreeMap<FailureC
     causes
 }
 
-/// Which of `all` causes to remove first: a wrong release, or else one of the worst harm. The remedy for a skipped tick
+/// Which of `all_causes` to remove first: a wrong release, or else one of the worst harm. The remedy for a skipped tick
 /// would not help against a double payment in the same run.
-pub(super) fn first(
+pub(super) fn first_to_remove(
     run: &JudgedRun,
     findings: &[TickFinding],
-    all: &BTreeMap<FailureCause, String>,
+    all_causes: &BTreeMap<FailureCause, String>,
 ) -> Option<FailureCause> {
-    let worst = findings.chunk_by(|one, other| one.kind.outcome() == other.kind.outcome()).next()?;
-    let of_worst = of(run, worst);
+    let worst_findings = findings.chunk_by(|one, other| one.kind.outcome() == other.kind.outcome()).next()?;
+    let causes_of_worst = find_all(run, worst_findings);
     // The ticks that a lock skips during a long job matter less than the end of that lock.
-    if run.overlapping_ticks().is_some() && of_worst.keys().eq([&FailureCause::NotMadeUp]) {
-        return all.keys().copied().find(|cause| *cause != FailureCause::NotMadeUp);
+    if run.overlapping_ticks().is_some() && causes_of_worst.keys().eq([&FailureCause::NotMadeUp]) {
+        return all_causes.keys().copied().find(|cause| *cause != FailureCause::NotMadeUp);
     }
     let is_relevant = |cause: &FailureCause| {
-        of_worst.contains_key(cause) || cause.is_wrong_release() || *cause == FailureCause::CurrentTime
+        causes_of_worst.contains_key(cause) || cause.is_wrong_release() || *cause == FailureCause::CurrentTime
     };
     // One run cannot show whether its fault began endless repeats, let alone how.
-    all.keys().copied().find(is_relevant).filter(|cause| *cause != FailureCause::EndlessRepeats)
+    all_causes.keys().copied().find(is_relevant).filter(|cause| *cause != FailureCause::EndlessRepeats)
 }

@@ -21,7 +21,7 @@ use super::FindingKind;
 use crate::history::{History, JobExecution, PaymentRecord, StoreRequest};
 use crate::holds::{self, LockHold};
 use crate::strikes::EARLY_MS;
-use crate::wording::{clock, listed, seconds, tick_of};
+use crate::wording::{join_with_and, seconds, tick_label, time_of_day};
 
 /// A job that polls may begin up to this long after its tick without a mention.
 const USUAL_DELAY_MS: i64 = 1500;
@@ -35,6 +35,7 @@ pub(super) struct TickFinding {
     pub sentence: String,
 }
 
+/// A run's history, narrowed to the ticks that count for its verdict.
 pub(super) struct JudgedRun<'a> {
     pub history: &'a History,
     /// When judging began. Under a fault, that is at the first strike or the first job of a new tick.
@@ -51,15 +52,15 @@ pub(super) struct JudgedRun<'a> {
 impl<'a> JudgedRun<'a> {
     pub fn new(history: &'a History, judging_began_ms: i64) -> JudgedRun<'a> {
         let jobs = history.jobs();
-        let mut seen = BTreeSet::new();
-        let firsts: Vec<&JobExecution> =
-            jobs.iter().filter(|job| seen.insert(job.tick_ms) && job.began_ms >= judging_began_ms).collect();
-        let first_tick_ms = firsts.iter().map(|job| job.tick_ms).min();
+        let mut seen_ticks = BTreeSet::new();
+        let first_jobs_of_ticks: Vec<&JobExecution> =
+            jobs.iter().filter(|job| seen_ticks.insert(job.tick_ms) && job.began_ms >= judging_began_ms).collect();
+        let first_tick_ms = first_jobs_of_ticks.iter().map(|job| job.tick_ms).min();
         let struck_ms = history.strikes.first().map(|strike| strike.at_ms);
-        let disturbed_ms = struck_ms.into_iter().chain(firsts.first().map(|job| job.began_ms)).min();
+        let disturbed_ms = struck_ms.into_iter().chain(first_jobs_of_ticks.first().map(|job| job.began_ms)).min();
         let judging_began_ms = disturbed_ms.filter(|_| history.trial != Trial::Healthy).unwrap_or(judging_began_ms);
 
-        let new: BTreeSet<i64> =
+        let judged_ticks: BTreeSet<i64> =
             jobs.iter().filter(|job| job.began_ms >= judging_began_ms).map(|job| job.tick_ms).collect();
         // An unpaid tick does not count if the end of the run cut it short, if the schedule had stopped, or if it
         // still waits behind late ones.
@@ -68,7 +69,11 @@ impl<'a> JudgedRun<'a> {
         let until_ms = stopped_at.unwrap_or(history.now_ms - history.profile.period_ms());
         let mut judged = history.judged();
         judged.ticks.retain(|tick| {
-            if tick.payments.is_empty() { tick.slot.fire_ms < until_ms } else { new.contains(&tick.slot.fire_ms) }
+            if tick.payments.is_empty() {
+                tick.slot.fire_ms < until_ms
+            } else {
+                judged_ticks.contains(&tick.slot.fire_ms)
+            }
         });
         JudgedRun {
             history,
@@ -83,32 +88,32 @@ impl<'a> JudgedRun<'a> {
 
     /// The worst come first.
     pub fn findings(&self) -> Vec<TickFinding> {
-        let mut findings = Vec::from_iter(self.stopped());
-        findings.extend(self.twice());
+        let mut findings = Vec::from_iter(self.stopped_finding());
+        findings.extend(self.twice_findings());
         if let (Some(_), Some(last)) = (&self.history.lab_problem, self.history.strikes.last()) {
             // The lab's problem may have changed the last strike, and nobody has waited for missing ticks.
             findings.retain(|finding| finding.kind == FindingKind::Twice && finding.at_ms < last.since_ms());
             return findings;
         }
-        findings.extend(self.gone());
-        findings.extend(self.unpaid());
-        findings.extend(self.gaps());
-        findings.extend(self.both_ran());
-        findings.extend(self.ticks_overlap());
-        findings.extend(self.late());
+        findings.extend(self.gone_findings());
+        findings.extend(self.unpaid_findings());
+        findings.extend(self.gap_findings());
+        findings.extend(self.same_tick_overlap_findings());
+        findings.extend(self.cross_tick_overlap_finding());
+        findings.extend(self.late_findings());
         findings.sort_by_key(|finding| finding.kind);
         findings
     }
 
-    fn stopped(&self) -> Option<TickFinding> {
+    fn stopped_finding(&self) -> Option<TickFinding> {
         let at_ms = self.history.now_ms;
         let last = self.history.payments.last().filter(|_| self.history.has_stopped(at_ms))?;
         let waited = seconds(at_ms - last.at_ms);
-        let sentence = format!("The job last paid at {}, and not again within {waited}.", clock(last.at_ms));
+        let sentence = format!("The job last paid at {}, and not again within {waited}.", time_of_day(last.at_ms));
         Some(TickFinding { kind: FindingKind::Stopped, tick_ms: last.slot.fire_ms, at_ms, sentence })
     }
 
-    fn gone(&self) -> impl Iterator<Item = TickFinding> {
+    fn gone_findings(&self) -> impl Iterator<Item = TickFinding> {
         let at_ms = self.history.now_ms;
         let tick_ms = self.history.strikes.last().map_or(at_ms, |strike| strike.tick_ms);
         self.history.down().into_iter().map(move |name| {
@@ -119,12 +124,12 @@ impl<'a> JudgedRun<'a> {
 
     /// What a job's replica has asked the stores between the tick and the job.
     pub fn requests_before(&self, job: &JobExecution) -> impl Iterator<Item = &'a StoreRequest> {
-        self.history.requests_in(self.before_job_ms(job)).filter(|request| request.replica == job.replica)
+        self.history.requests_in(self.window_before_job_ms(job)).filter(|request| request.replica == job.replica)
     }
 
     /// The locks that it was granted in that time.
     pub fn holds_of(&self, job: &JobExecution) -> Vec<&LockHold<'a>> {
-        let times_ms = self.before_job_ms(job);
+        let times_ms = self.window_before_job_ms(job);
         let own = self.holds.iter().filter(|hold| hold.holder() == job.replica && times_ms.contains(&hold.grant.at_ms));
         let mut names = BTreeSet::new();
         let mut newest: Vec<&LockHold> = own.rev().filter(|hold| names.insert(&hold.lock.name)).collect();
@@ -134,15 +139,16 @@ impl<'a> JudgedRun<'a> {
 
     /// Whether the shape of each request before the job is known, so that the job can have no other lock.
     pub fn are_requests_recognised(&self, job: &JobExecution) -> bool {
-        self.requests_before(job).all(|one| one.lock.is_some() || one.is_plain())
+        self.requests_before(job).all(|request| request.lock.is_some() || request.takes_no_lock())
     }
 
     /// The names of the locks with which two jobs began, if they had none in common.
     pub fn different_locks(&self, one: &JobExecution, other: &JobExecution) -> Option<[String; 2]> {
-        let (ones, others) = (self.holds_of(one), self.holds_of(other));
-        let are_apart = ones.iter().all(|hold| others.iter().all(|other| other.lock.name != hold.lock.name));
+        let (holds_of_one, holds_of_other) = (self.holds_of(one), self.holds_of(other));
+        let are_apart =
+            holds_of_one.iter().all(|hold| holds_of_other.iter().all(|other| other.lock.name != hold.lock.name));
         let is_sure = are_apart && self.are_requests_recognised(one) && self.are_requests_recognised(other);
-        is_sure.then_some([ones.last()?.name(), others.last()?.name()])
+        is_sure.then_some([holds_of_one.last()?.name(), holds_of_other.last()?.name()])
     }
 
     /// From when the replicas should have asked for the tick that a finding misses.
@@ -155,7 +161,7 @@ impl<'a> JudgedRun<'a> {
         }
     }
 
-    pub fn before_job_ms(&self, job: &JobExecution) -> RangeInclusive<i64> {
+    pub fn window_before_job_ms(&self, job: &JobExecution) -> RangeInclusive<i64> {
         // Without alignment, a tick may be dated by the job's own call.
         let early_ms = if self.history.profile.is_aligned { EARLY_MS } else { USUAL_DELAY_MS };
         job.tick_ms - early_ms..=job.began_ms
@@ -178,7 +184,7 @@ impl<'a> JudgedRun<'a> {
             let pairs = self.jobs.windows(2).filter(|pair| pair[1].began_ms >= self.judging_began_ms);
             delays_ms.extend(pairs.map(|pair| pair[1].began_ms - pair[0].began_ms - profile.period_ms()));
         }
-        let is_late = self.late().next().is_some();
+        let is_late = self.late_findings().next().is_some();
         delays_ms.into_iter().max().filter(|ms| is_late || *ms > USUAL_DELAY_MS)
     }
 
@@ -195,36 +201,36 @@ impl<'a> JudgedRun<'a> {
     }
 
     /// A repeat while the replicas start is not caused by a fault, so only the run without one counts it.
-    fn counts(&self, repeat: &Repeat) -> bool {
+    fn is_counted_repeat(&self, repeat: &Repeat) -> bool {
         let began_ms = self.job_of(repeat.last).map_or(repeat.last.at_ms, |job| job.began_ms);
         self.history.trial == Trial::Healthy || began_ms >= self.judging_began_ms
     }
 
     pub fn repeats(&self) -> impl Iterator<Item = Repeat<'a>> {
-        self.all_repeats().into_iter().filter(|repeat| self.counts(repeat))
+        self.all_repeats().into_iter().filter(|repeat| self.is_counted_repeat(repeat))
     }
 
     pub fn repeated_during_start(&self) -> bool {
-        self.all_repeats().iter().any(|repeat| !self.counts(repeat))
+        self.all_repeats().iter().any(|repeat| !self.is_counted_repeat(repeat))
     }
 
-    pub fn job_of(&self, settled: &PaymentRecord) -> Option<&JobExecution<'a>> {
-        self.jobs.iter().find(|job| *job.attempt == settled.attempt)
+    pub fn job_of(&self, payment: &PaymentRecord) -> Option<&JobExecution<'a>> {
+        self.jobs.iter().find(|job| *job.attempt == payment.attempt)
     }
 
     /// The repeats that the bank ignored because of their idempotency key.
-    pub fn ignored(&self) -> impl Iterator<Item = &'a PaymentRecord> {
+    pub fn ignored_repeats(&self) -> impl Iterator<Item = &'a PaymentRecord> {
         let history = self.history;
         let is_paid =
             move |refusal: &PaymentRecord| history.payments.iter().any(|payment| payment.slot == refusal.slot);
         history.refusals.iter().filter(move |refusal| refusal.at_ms >= self.judging_began_ms && is_paid(refusal))
     }
 
-    fn twice(&self) -> impl Iterator<Item = TickFinding> {
+    fn twice_findings(&self) -> impl Iterator<Item = TickFinding> {
         self.repeats().map(|Repeat { last, all, .. }| {
             let payers: BTreeSet<&str> = all.iter().map(|payment| payment.attempt.replica.as_str()).collect();
             let times = if all.len() == 2 { "twice".to_owned() } else { format!("{} times", all.len()) };
-            let sentence = format!("The {} was paid {times}, by {}.", tick_of(&last.slot), listed(payers));
+            let sentence = format!("The {} was paid {times}, by {}.", tick_label(&last.slot), join_with_and(payers));
             TickFinding { kind: FindingKind::Twice, tick_ms: last.slot.fire_ms, at_ms: last.at_ms, sentence }
         })
     }
@@ -236,9 +242,9 @@ impl<'a> JudgedRun<'a> {
         self.jobs.iter().find(|job| job.tick_ms == slot.fire_ms && job.item == item)
     }
 
-    fn unpaid(&self) -> impl Iterator<Item = TickFinding> {
+    fn unpaid_findings(&self) -> impl Iterator<Item = TickFinding> {
         self.results.iter().filter(|result| result.payments.is_empty()).map(|result| {
-            let tick = tick_of(&result.slot);
+            let tick = tick_label(&result.slot);
             let tick_ms = result.slot.fire_ms;
             let begun_by = self.begun_by(&result.slot);
             let waited = seconds(self.history.now_ms - begun_by.map_or(tick_ms, |job| job.began_ms));
@@ -254,7 +260,7 @@ impl<'a> JudgedRun<'a> {
     }
 
     /// Without alignment no tick is expected at a certain time, so missing runs show as a long interval.
-    fn gaps(&self) -> Vec<TickFinding> {
+    fn gap_findings(&self) -> Vec<TickFinding> {
         if self.history.profile.is_aligned {
             return Vec::new();
         }
@@ -280,7 +286,7 @@ impl<'a> JudgedRun<'a> {
         let gaps =
             times_ms.windows(2).filter(|pair| pair[1] >= self.judging_began_ms && pair[1] - pair[0] > longest_ms);
         let finding = |pair: &[i64]| {
-            let sentence = format!("After {}, {missing} for {}.", clock(pair[0]), seconds(pair[1] - pair[0]));
+            let sentence = format!("After {}, {missing} for {}.", time_of_day(pair[0]), seconds(pair[1] - pair[0]));
             TickFinding { kind: FindingKind::Gap, tick_ms: pair[0], at_ms: pair[0] + longest_ms, sentence }
         };
         gaps.map(finding).collect()
@@ -295,11 +301,11 @@ impl<'a> JudgedRun<'a> {
     /// A repeat explains an overlap within its tick. So does a transaction, which takes all work of the loser back.
     /// Jobs with the same idempotency key may overlap too: one that stops in time does no worse than one whose repeat is
     /// ignored.
-    fn both_ran(&self) -> Vec<TickFinding> {
+    fn same_tick_overlap_findings(&self) -> Vec<TickFinding> {
         if self.history.pays_by_rows() {
             return Vec::new();
         }
-        let ignored: BTreeSet<&Slot> = self.ignored().map(|refusal| &refusal.slot).collect();
+        let ignored: BTreeSet<&Slot> = self.ignored_repeats().map(|refusal| &refusal.slot).collect();
         let unrepeated = self.results.iter().filter(|result| result.payments.len() < 2).map(|result| &result.slot);
         let unexplained: BTreeSet<&Slot> = unrepeated.filter(|slot| !ignored.contains(slot)).collect();
         let pairs = self
@@ -308,7 +314,7 @@ impl<'a> JudgedRun<'a> {
         let pairs = pairs.filter(|(one, other)| !one.shares_key_with(other));
         let findings = pairs.map(|(one, other)| {
             let sentence =
-                format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_of(one.tick_and_item));
+                format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_label(one.tick_and_item));
             TickFinding { kind: FindingKind::Overlap, tick_ms: one.tick_ms, at_ms: other.began_ms, sentence }
         });
         findings.collect()
@@ -322,26 +328,26 @@ impl<'a> JudgedRun<'a> {
         pairs.find(|(one, other)| one.tick_ms != other.tick_ms).filter(|_| self.history.trial == Trial::LongJob)
     }
 
-    fn ticks_overlap(&self) -> Option<TickFinding> {
+    fn cross_tick_overlap_finding(&self) -> Option<TickFinding> {
         let (long, next) = self.overlapping_ticks()?;
         let sentence = format!(
             "{} began the {} while {} was still running that of {}.",
             next.replica,
-            tick_of(next.tick_and_item),
+            tick_label(next.tick_and_item),
             long.replica,
-            clock(long.tick_ms)
+            time_of_day(long.tick_ms)
         );
         Some(TickFinding { kind: FindingKind::Overlap, tick_ms: long.tick_ms, at_ms: next.began_ms, sentence })
     }
 
     /// The latest comes first.
-    fn late(&self) -> impl Iterator<Item = TickFinding> {
+    fn late_findings(&self) -> impl Iterator<Item = TickFinding> {
         let late = self.results.iter().filter(|tick| tick.outcome == Some(TickOutcome::Late));
         let mut late: Vec<_> = late.filter_map(|tick| Some((&tick.slot, tick.payments.first()?))).collect();
         late.sort_by_key(|(_, payment)| payment.delay_ms);
         late.into_iter().rev().map(|(slot, payment)| {
             let delay = seconds(i64::try_from(payment.delay_ms).unwrap_or(i64::MAX));
-            let sentence = format!("{} paid the {} once, but {delay} late.", payment.attempt.replica, tick_of(slot));
+            let sentence = format!("{} paid the {} once, but {delay} late.", payment.attempt.replica, tick_label(slot));
             TickFinding { kind: FindingKind::Late, tick_ms: slot.fire_ms, at_ms: slot.fire_ms, sentence }
         })
     }

@@ -6,6 +6,9 @@
 //! 20.9  A's `SET ran` is let go      20.9  A's `SET ran` is let go
 //!       seen                               missed: only heartbeats have met
 //! ```
+//!
+//! In a race, the lab holds back the replicas' writes so that all of them read before any of them writes. The *winner*
+//! is the replica whose job began first. The race counts as seen only if a rival really competed with it.
 
 use std::collections::BTreeSet;
 
@@ -60,73 +63,84 @@ struct RaceFacts {
 impl RaceFacts {
     fn of(context: &StrikeContext, winner: &JobExecution, until_ms: i64) -> RaceFacts {
         let requests = || context.history.requests_in(context.strike.tick_ms - EARLY_MS..until_ms);
-        let own: Vec<&StoreRequest> =
-            requests().filter(|one| one.replica == winner.replica && one.at_ms <= winner.began_ms).collect();
-        let pairs = pairs(&own, requests().filter(|one| one.replica != winner.replica));
+        let winner_requests: Vec<&StoreRequest> = requests()
+            .filter(|request| request.replica == winner.replica && request.at_ms <= winner.began_ms)
+            .collect();
+        let pairs = matching_requests(&winner_requests, requests().filter(|request| request.replica != winner.replica));
 
         let is_hold =
-            |span: &&FaultPeriod| matches!(&span.what, Fault::Hold { replica, .. } if replica == winner.replica);
-        let holds: Vec<&FaultPeriod> = context.faults().filter(is_hold).collect();
-        let held_by = |span: &&FaultPeriod| own.iter().rfind(|request| request.at_ms <= span.asked_ms);
-        let held: Vec<RequestPattern> = holds.iter().filter_map(held_by).map(|one| one.pattern()).collect();
+            |fault: &&FaultPeriod| matches!(&fault.what, Fault::Hold { replica, .. } if replica == winner.replica);
+        let holds: Vec<&FaultPeriod> = context.faults_of_strike().filter(is_hold).collect();
+        let request_held_by =
+            |fault: &&FaultPeriod| winner_requests.iter().rfind(|request| request.at_ms <= fault.asked_ms);
+        let held_patterns: Vec<RequestPattern> =
+            holds.iter().filter_map(request_held_by).map(|request| request.pattern()).collect();
 
         let is_in_time = |pair: &RequestPair| {
-            let next_hold = holds.iter().find(|span| span.until_ms >= pair.own.at_ms);
-            next_hold.is_some_and(|span| pair.rival.at_ms <= span.until_ms)
+            let next_hold = holds.iter().find(|fault| fault.until_ms >= pair.winner.at_ms);
+            next_hold.is_some_and(|fault| pair.rival.at_ms <= fault.until_ms)
         };
-        let may_lock = |pair: &RequestPair| held.contains(&pair.own.pattern()) && !pair.own.is_unconditional_write();
-        let wrote_before_job = holds.first().is_some_and(|span| span.until_ms <= winner.began_ms);
+        let may_lock = |pair: &RequestPair| {
+            held_patterns.contains(&pair.winner.pattern()) && !pair.winner.is_unconditional_write()
+        };
+        let wrote_before_job = holds.first().is_some_and(|fault| fault.until_ms <= winner.began_ms);
         RaceFacts {
             both_ran: context.jobs_of_tick().any(|job| job.replica != winner.replica && job.item == winner.item),
             winner_was_late: winner.began_ms >= until_ms,
-            winner_asked: !own.is_empty(),
+            winner_asked: !winner_requests.is_empty(),
             winner_wrote: !holds.is_empty(),
             rival_asked: pairs.iter().any(|pair| !pair.is_heartbeat()),
             rival_kept_up: pairs.iter().all(is_in_time),
             met_at_lock: pairs.iter().any(|pair| may_lock(pair) && is_in_time(pair)),
-            took_in_one_command: wrote_before_job && is_one_command(&own, &held),
+            took_in_one_command: wrote_before_job && is_one_command(&winner_requests, &held_patterns),
         }
     }
 }
 
 /// A request of the winner, and the first like it from a rival.
 struct RequestPair<'a> {
-    own: &'a StoreRequest,
+    winner: &'a StoreRequest,
     rival: &'a StoreRequest,
 }
 
 impl RequestPair<'_> {
     /// A write that succeeds for both decides nothing.
     fn is_heartbeat(&self) -> bool {
-        self.own.is_unconditional_write() || [self.own, self.rival].iter().all(|one| one.rows_written() > Some(0))
+        self.winner.is_unconditional_write()
+            || [self.winner, self.rival].iter().all(|request| request.rows_written() > Some(0))
     }
 }
 
 /// One pair for each kind of request that both have sent.
-fn pairs<'a>(own: &[&'a StoreRequest], others: impl Iterator<Item = &'a StoreRequest>) -> Vec<RequestPair<'a>> {
+fn matching_requests<'a>(
+    winner_requests: &[&'a StoreRequest],
+    others: impl Iterator<Item = &'a StoreRequest>,
+) -> Vec<RequestPair<'a>> {
     let others: Vec<(RequestPattern, &StoreRequest)> = others.map(|request| (request.pattern(), request)).collect();
     let mut patterns = BTreeSet::new();
     let mut pairs: Vec<RequestPair> = Vec::new();
-    for request in own {
+    for request in winner_requests {
         let pattern = request.pattern();
         let Some((_, rival)) = others.iter().find(|(other, _)| *other == pattern) else { continue };
         // A later claim checks and writes in one step, so it does not matter when the rival sends it.
         let is_later_claim = request.claims_key() && pairs.iter().any(|pair| !pair.is_heartbeat());
         if !is_later_claim && patterns.insert(pattern) {
-            pairs.push(RequestPair { own: request, rival });
+            pairs.push(RequestPair { winner: request, rival });
         }
     }
     pairs
 }
 
-/// Whether the winner's requests are one Redis write, apart from heartbeats. The lab has `held` only writes.
-fn is_one_command(own: &[&StoreRequest], held: &[RequestPattern]) -> bool {
-    let Some(first) = own.iter().position(|request| !request.is_unconditional_write()) else { return own.len() == 1 };
-    let command = own[first];
-    let rest = &own[first + 1..];
+/// Whether the winner's requests are one Redis write, apart from heartbeats. The lab holds only writes.
+fn is_one_command(winner_requests: &[&StoreRequest], held_patterns: &[RequestPattern]) -> bool {
+    let Some(first) = winner_requests.iter().position(|request| !request.is_unconditional_write()) else {
+        return winner_requests.len() == 1;
+    };
+    let command = winner_requests[first];
+    let rest = &winner_requests[first + 1..];
     if command.claims_key() {
         return rest.iter().all(|request| request.is_unconditional_write());
     }
     // A script may only have read what a later write changes.
-    matches!(command.store, Endpoint::Redis(_)) && held.contains(&command.pattern()) && rest.is_empty()
+    matches!(command.store, Endpoint::Redis(_)) && held_patterns.contains(&command.pattern()) && rest.is_empty()
 }
