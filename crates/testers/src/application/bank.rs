@@ -37,17 +37,16 @@ use super::bank_state::{BankState, CallError, CallParameters, HoldPoint};
 use super::{millis, now_ms};
 
 /// The last segment of a path whose answer redirects to the job's next step.
-const REDIRECTED: &str = "onward";
+const REDIRECT_SEGMENT: &str = "onward";
 /// The longest `slot`, `key` or idempotency key, in bytes.
-const MAX_PARAMETER: usize = 1000;
+const MAX_PARAMETER_BYTES: usize = 1000;
 
 pub(super) struct AppBank {
     port: u16,
     profile: Profile,
     trial: Trial,
     pub(super) state: Mutex<BankState>,
-    /// Held while the table is read.
-    pub(super) reading: tokio::sync::Mutex<()>,
+    pub(super) table_read_lock: tokio::sync::Mutex<()>,
 }
 
 impl AppBank {
@@ -59,14 +58,14 @@ impl AppBank {
     ) -> io::Result<(Arc<AppBank>, AbortOnDropHandle<io::Result<()>>)> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let state = Mutex::new(BankState::new(recorder, profile));
-        let reading = tokio::sync::Mutex::default();
-        let bank = Arc::new(AppBank { port: listener.local_addr()?.port(), profile, trial, state, reading });
+        let table_read_lock = tokio::sync::Mutex::default();
+        let bank = Arc::new(AppBank { port: listener.local_addr()?.port(), profile, trial, state, table_read_lock });
         let router = Router::new().fallback(handle).layer(map_response(close_connection)).with_state(bank.clone());
-        let served = bank.clone();
+        let served_bank = bank.clone();
         let serve = async move {
             tokio::select! {
                 ended = axum::serve(listener, router).into_future() => ended,
-                never = served.end_silent_jobs() => match never {},
+                never = served_bank.end_silent_jobs() => match never {},
             }
         };
         Ok((bank, AbortOnDropHandle::new(tokio::spawn(serve))))
@@ -88,40 +87,41 @@ impl AppBank {
         if method != Method::GET && method != Method::POST {
             return Err(CallError::Request("the method must be GET or POST".to_owned()));
         }
-        let call = parameters(uri, headers)?;
+        let call = read_parameters(uri, headers)?;
         let segments: Vec<&str> = uri.path().split('/').filter(|segment| !segment.is_empty()).collect();
         let job_url = |replica: &str, job: usize| format!("{}/jobs/{job}", self.url(replica));
-        let unknown = || CallError::Request("the path must be $AEGIS_JOB_URL with /run, /begin or /ready".to_owned());
-        let number = |text: &str| text.parse::<usize>().map_err(|_| unknown());
+        let unknown_path =
+            || CallError::Request("the path must be $AEGIS_JOB_URL with /run, /begin or /ready".to_owned());
+        let parse_job = |text: &str| text.parse::<usize>().map_err(|_| unknown_path());
         Ok(match segments[..] {
-            [replica, "ready"] => self.state.lock().ready(replica).map(|_| "ready\n")?.into_response(),
+            [replica, "ready"] => self.state.lock().mark_ready(replica).map(|_| "ready\n")?.into_response(),
             [replica, "begin"] => {
                 let job = self.begin(replica, call).await?;
-                self.hold_row_job(job, HoldPoint::Payment).await?;
-                self.state.lock().await_call(job, now_ms());
+                self.hold_row_job(job, HoldPoint::BeforePayment).await?;
+                self.state.lock().expect_next_call(job, now_ms());
                 job_url(replica, job).into_response()
             }
             [replica, "run"] => {
                 let job = self.begin(replica, call).await?;
-                self.state.lock().redirect(job);
-                Redirect::to(&format!("{}/effect/{REDIRECTED}", job_url(replica, job))).into_response()
+                self.state.lock().expect_redirect(job);
+                Redirect::to(&format!("{}/effect/{REDIRECT_SEGMENT}", job_url(replica, job))).into_response()
             }
             [_, "jobs", job, "effect"] => {
-                let text = self.effect(number(job)?, call).await?;
-                self.state.lock().await_call(number(job)?, now_ms());
+                let text = self.effect(parse_job(job)?, call).await?;
+                self.state.lock().expect_next_call(parse_job(job)?, now_ms());
                 text.into_response()
             }
-            [replica, "jobs", job, "effect", REDIRECTED] => {
-                self.state.lock().follow_redirect(number(job)?);
-                self.effect(number(job)?, call).await?;
-                self.state.lock().redirect(number(job)?);
-                Redirect::to(&format!("{}/end", job_url(replica, number(job)?))).into_response()
+            [replica, "jobs", job, "effect", REDIRECT_SEGMENT] => {
+                self.state.lock().follow_redirect(parse_job(job)?);
+                self.effect(parse_job(job)?, call).await?;
+                self.state.lock().expect_redirect(parse_job(job)?);
+                Redirect::to(&format!("{}/end", job_url(replica, parse_job(job)?))).into_response()
             }
             [_, "jobs", job, "end"] => {
-                self.hold_row_job(number(job)?, HoldPoint::Effect).await?;
-                self.state.lock().end(number(job)?).map(|()| "done\n")?.into_response()
+                self.hold_row_job(parse_job(job)?, HoldPoint::AfterPayment).await?;
+                self.state.lock().end(parse_job(job)?).map(|()| "done\n")?.into_response()
             }
-            _ => return Err(unknown()),
+            _ => return Err(unknown_path()),
         })
     }
 
@@ -129,7 +129,7 @@ impl AppBank {
         let job = self.state.lock().begin(replica, call, now_ms())?;
         let work_ms = self.profile.work_ms_under(self.trial) - self.state.lock().worked_ms(job);
         let guard = HangUpGuard { bank: self, job };
-        let (held, ()) = tokio::join!(self.hold(job, HoldPoint::Begin), sleep(millis(work_ms)));
+        let (held, ()) = tokio::join!(self.hold_if_at_breakpoint(job, HoldPoint::BeforeWork), sleep(millis(work_ms)));
         guard.disarm();
         held.map(|()| job)
     }
@@ -138,28 +138,32 @@ impl AppBank {
     async fn effect(&self, job: usize, call: CallParameters) -> Result<&'static str, CallError> {
         let sent_us = now_us();
         self.state.lock().resume(job);
-        self.hold(job, HoldPoint::Payment).await?;
+        self.hold_if_at_breakpoint(job, HoldPoint::BeforePayment).await?;
         let answer = self.state.lock().effect(job, call)?;
         let text = if answer == EffectAnswer::Accepted { "paid\n" } else { "paid before\n" };
-        self.hold(job, HoldPoint::Effect).await?;
-        self.state.lock().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
+        self.hold_if_at_breakpoint(job, HoldPoint::AfterPayment).await?;
+        self.state.lock().log_job_event(job, |attempt| Kind::EffectAnswered {
+            attempt,
+            answer,
+            took_us: now_us() - sent_us,
+        });
         Ok(text)
     }
 
-    async fn hold_row_job(&self, job: usize, at: HoldPoint) -> Result<(), CallError> {
+    async fn hold_row_job(&self, job: usize, point: HoldPoint) -> Result<(), CallError> {
         let writes_row = self.state.lock().writes_row(job);
-        if writes_row { self.hold(job, at).await } else { Ok(()) }
+        if writes_row { self.hold_if_at_breakpoint(job, point).await } else { Ok(()) }
     }
 
-    async fn hold(&self, job: usize, at: HoldPoint) -> Result<(), CallError> {
-        let Some(released) = self.state.lock().hold_at_breakpoint(job, at) else { return Ok(()) };
+    async fn hold_if_at_breakpoint(&self, job: usize, point: HoldPoint) -> Result<(), CallError> {
+        let Some(released) = self.state.lock().hold_at_breakpoint(job, point) else { return Ok(()) };
         let guard = HangUpGuard { bank: self, job };
         // The job is released by dropping the sender.
         let must_fail = released.await.is_ok();
         guard.disarm();
-        self.state.lock().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
+        self.state.lock().log_job_event(job, |attempt| Kind::GatePassed { attempt, gate: point.gate() });
         if must_fail {
-            self.state.lock().fail(job, at);
+            self.state.lock().fail(job, point);
             return Err(CallError::Failed);
         }
         Ok(())
@@ -187,19 +191,19 @@ impl Drop for HangUpGuard<'_> {
                 "The job of {replica} hung up while it waited for the bank. The scheduler may have cancelled it. If the \
                  HTTP client has a timeout, remove that."
             );
-            state.app_problem(AppProblem::HungUp, text);
+            state.log_app_problem(AppProblem::HungUp, text);
         }
     }
 }
 
-fn parameters(uri: &Uri, headers: &HeaderMap) -> Result<CallParameters, CallError> {
+fn read_parameters(uri: &Uri, headers: &HeaderMap) -> Result<CallParameters, CallError> {
     let Query(mut call) =
         Query::<CallParameters>::try_from_uri(uri).map_err(|error| CallError::Request(error.body_text()))?;
     let header = headers.get("idempotency-key").map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
     call.idempotency_key = header.or(call.idempotency_key);
     let values = [&call.slot, &call.key, &call.idempotency_key];
-    if values.into_iter().flatten().any(|value| value.is_empty() || value.len() > MAX_PARAMETER) {
-        let text = format!("`slot`, `key` and the idempotency key must have 1 to {MAX_PARAMETER} bytes");
+    if values.into_iter().flatten().any(|value| value.is_empty() || value.len() > MAX_PARAMETER_BYTES) {
+        let text = format!("`slot`, `key` and the idempotency key must have 1 to {MAX_PARAMETER_BYTES} bytes");
         return Err(CallError::Request(text));
     }
     Ok(call)
@@ -229,7 +233,7 @@ async fn handle(State(bank): State<Arc<AppBank>>, method: Method, uri: Uri, head
             CallError::Slot { error: SlotError::InFuture(_), .. } | CallError::TooMany(_) => "",
             _ => "The application calls the job wrongly. ",
         };
-        bank.state.lock().app_problem(app_problem, format!("{blame}The bank refused {request}: {call_error}."));
+        bank.state.lock().log_app_problem(app_problem, format!("{blame}The bank refused {request}: {call_error}."));
     }
     (status, format!("{call_error}\n")).into_response()
 }

@@ -3,17 +3,17 @@
 
 use std::collections::VecDeque;
 
-const LAST_LINES: usize = 8;
-const ERROR_LINES: usize = 4;
+const MAX_LAST_LINES: usize = 8;
+const MAX_ERROR_LINES: usize = 4;
 /// How programs mark an error, and a port that is taken, in lower case.
 const ERROR_MARKS: [&str; 7] = ["error", "exception", "caused by", "fatal", "panic", "failed", "already in use"];
-const PORT_MARKS: [&str; 3] = ["address already in use", "eaddrinuse", "was already in use"];
+const PORT_IN_USE_MARKS: [&str; 3] = ["address already in use", "eaddrinuse", "was already in use"];
 
 #[derive(Default)]
 pub(super) struct OutputExcerpt {
-    last: VecDeque<String>,
-    /// Of the lines before `last` that look like errors, the first and the newest.
-    errors: Vec<String>,
+    last_lines: VecDeque<String>,
+    /// Of the lines before `last_lines` that look like errors, the first and the newest.
+    earlier_errors: Vec<String>,
 }
 
 impl OutputExcerpt {
@@ -23,25 +23,25 @@ impl OutputExcerpt {
         if is_frame || !line.contains(char::is_alphanumeric) {
             return;
         }
-        self.last.push_back(line.to_owned());
-        if self.last.len() > LAST_LINES {
-            self.errors.extend(self.last.pop_front().filter(|old| has_mark(old, &ERROR_MARKS)));
+        self.last_lines.push_back(line.to_owned());
+        if self.last_lines.len() > MAX_LAST_LINES {
+            self.earlier_errors.extend(self.last_lines.pop_front().filter(|old| has_mark(old, &ERROR_MARKS)));
         }
-        if self.errors.len() > ERROR_LINES {
-            self.errors.remove(1);
+        if self.earlier_errors.len() > MAX_ERROR_LINES {
+            self.earlier_errors.remove(1);
         }
     }
 
     /// The end of a message.
     pub(super) fn text(&self) -> String {
-        let lines = || self.errors.iter().chain(&self.last);
-        let hint = match lines().any(|line| has_mark(line, &PORT_MARKS)) {
+        let lines = || self.earlier_errors.iter().chain(&self.last_lines);
+        let hint = match lines().any(|line| has_mark(line, &PORT_IN_USE_MARKS)) {
             true => {
                 "A port seems to be taken: all copies run on this machine, so each replica gets a free one in $PORT. "
             }
             false => "",
         };
-        let heading = match (self.errors.is_empty(), self.last.is_empty()) {
+        let heading = match (self.earlier_errors.is_empty(), self.last_lines.is_empty()) {
             (_, true) => "It wrote nothing.",
             (true, _) => "Its last lines:",
             (false, _) => "Its errors and last lines:",

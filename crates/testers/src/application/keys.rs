@@ -6,8 +6,8 @@ use domain::ids::Slot;
 
 #[derive(Default)]
 pub(super) struct IdempotencyKeys {
-    numbers: BTreeMap<String, usize>,
-    paid_for: BTreeMap<usize, Slot>,
+    id_by_key: BTreeMap<String, usize>,
+    payment_by_id: BTreeMap<usize, Slot>,
 }
 
 /// What a key has paid for before.
@@ -18,21 +18,21 @@ pub(super) enum EarlierUse {
 }
 
 impl IdempotencyKeys {
-    /// Equal keys get equal numbers. The log has these, because a key can be long.
-    pub(super) fn number(&mut self, key: &str) -> usize {
-        let next = self.numbers.len();
-        *self.numbers.entry(key.to_owned()).or_insert(next)
+    /// A small id, which is equal for equal keys. The log has these ids, because a key can be long.
+    pub(super) fn id_of(&mut self, key: &str) -> usize {
+        let next_id = self.id_by_key.len();
+        *self.id_by_key.entry(key.to_owned()).or_insert(next_id)
     }
 
     /// Uses up the key for this payment, unless it has been used before.
     pub(super) fn pay(&mut self, key: &str, slot: &Slot) -> Result<(), EarlierUse> {
-        let number = self.number(key);
-        match self.paid_for.get(&number) {
+        let id = self.id_of(key);
+        match self.payment_by_id.get(&id) {
             Some(earlier) if earlier == slot => Err(EarlierUse::SamePayment),
             Some(earlier) if earlier.schedule == slot.schedule => Err(EarlierUse::OtherTick),
             Some(_) => Err(EarlierUse::OtherItem),
             None => {
-                self.paid_for.insert(number, slot.clone());
+                self.payment_by_id.insert(id, slot.clone());
                 Ok(())
             }
         }

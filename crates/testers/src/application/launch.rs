@@ -31,7 +31,7 @@ const MAX_LINE_BYTES: u64 = 4096;
 const MAX_SHOWN_CHARS: usize = 300;
 /// After this many lines, the reader pauses. A process that floods its output then waits, instead of using up a core.
 const LINES_PER_PAUSE: usize = 500;
-const PAUSE: Duration = Duration::from_millis(100);
+const READ_PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LaunchError {
@@ -49,21 +49,24 @@ pub(super) fn variables(
     replica: &str,
     ports: BTreeMap<Endpoint, u16>,
     job_url: &str,
-    own: &ReservedPort,
+    app_port: &ReservedPort,
 ) -> Vec<(String, String)> {
-    let other = ports.get(&Endpoint::Other).copied().unwrap_or_default();
-    let port = ports.get(&Endpoint::Postgres).copied().unwrap_or_default();
+    let other_store_port = ports.get(&Endpoint::Other).copied().unwrap_or_default();
+    let postgres_port = ports.get(&Endpoint::Postgres).copied().unwrap_or_default();
     let addresses = Addresses { ports, database: DATABASE.to_owned() };
     let variables = [
-        ("DATABASE_URL", format!("postgresql://{ROLE}@127.0.0.1:{port}/{DATABASE}?sslmode=disable")),
-        ("JDBC_DATABASE_URL", format!("jdbc:postgresql://127.0.0.1:{port}/{DATABASE}?user={ROLE}&sslmode=disable")),
+        ("DATABASE_URL", format!("postgresql://{ROLE}@127.0.0.1:{postgres_port}/{DATABASE}?sslmode=disable")),
+        (
+            "JDBC_DATABASE_URL",
+            format!("jdbc:postgresql://127.0.0.1:{postgres_port}/{DATABASE}?user={ROLE}&sslmode=disable"),
+        ),
         ("PGHOST", "127.0.0.1".to_owned()),
-        ("PGPORT", port.to_string()),
+        ("PGPORT", postgres_port.to_string()),
         ("PGUSER", ROLE.to_owned()),
         ("PGDATABASE", DATABASE.to_owned()),
         ("REDIS_URL", addresses.redis_url(1)),
-        (STORE_PORT, other.to_string()),
-        ("PORT", own.number.to_string()),
+        (STORE_PORT, other_store_port.to_string()),
+        ("PORT", app_port.number.to_string()),
         ("AEGIS_REPLICA", replica.to_owned()),
         ("AEGIS_JOB_URL", job_url.to_owned()),
         ("TZ", "UTC".to_owned()),
@@ -73,9 +76,9 @@ pub(super) fn variables(
 }
 
 /// Fills in the folder and the port of the application's own store, which servers and clients take as arguments.
-fn filled_in(argument: &str, variables: &[(String, String)]) -> String {
-    let of_store = variables.iter().filter(|(name, _)| [STORE_FOLDER, STORE_PORT].contains(&name.as_str()));
-    of_store.fold(argument.to_owned(), |text, (name, value)| {
+fn expand_store_variables(argument: &str, variables: &[(String, String)]) -> String {
+    let store_variables = variables.iter().filter(|(name, _)| [STORE_FOLDER, STORE_PORT].contains(&name.as_str()));
+    store_variables.fold(argument.to_owned(), |text, (name, value)| {
         text.replace(&format!("${{{name}}}"), value).replace(&format!("${name}"), value)
     })
 }
@@ -107,7 +110,7 @@ pub(super) async fn launch(
     let reader = pipe::Receiver::from_owned_fd(OwnedFd::from(reader)).map_err(WardenError::Io)?;
     let spawn = Spawn {
         program: if command.contains('/') { program.folder.join(command) } else { PathBuf::from(command) },
-        args: program.args.iter().map(|argument| filled_in(argument, variables)).collect(),
+        args: program.args.iter().map(|argument| expand_store_variables(argument, variables)).collect(),
         env: [&program.env, variables].concat(),
         folder: program.folder.clone(),
         user: None,
@@ -144,8 +147,8 @@ impl SharedExcerpt {
 }
 
 impl ProcessOutput {
-    /// Passes each line to `each` until the output ends. Returns the last lines, as the end of a message.
-    pub(super) async fn read(mut self, mut each: impl FnMut(String)) -> String {
+    /// Passes each line to `on_line` until the output ends. Returns the last lines, as the end of a message.
+    pub(super) async fn read(mut self, mut on_line: impl FnMut(String)) -> String {
         let mut bytes = Vec::new();
         for count in 1.. {
             bytes.clear();
@@ -156,7 +159,7 @@ impl ProcessOutput {
             self.excerpt.0.lock().push(&line);
             each(line);
             if count % LINES_PER_PAUSE == 0 {
-                sleep(PAUSE).await;
+                sleep(READ_PAUSE).await;
             }
         }
         self.excerpt.text()

@@ -108,9 +108,9 @@ pub struct PreparedApplication {
     queue: Arc<AppRunQueue>,
     waits: Waits,
     /// The run without a fault, which checks the set-up for all others.
-    healthy: OnceCell<FaultResult>,
-    /// Cancelled when that run has ended.
-    checked: CancellationToken,
+    healthy_result: OnceCell<FaultResult>,
+    /// Cancelled when the run without a fault has ended.
+    healthy_run_ended: CancellationToken,
 }
 
 /// The result of one fault.
@@ -130,12 +130,12 @@ impl FaultResult {
 
     /// Whether the run did not come to its end, for a reason that need not come again.
     fn is_worth_retrying(&self, trial: Trial) -> bool {
-        let has = |kind: Kind| self.events.iter().any(|event| event.kind == kind);
-        if !self.verdict.has(FindingKind::Inconclusive) || has(Kind::Ended { why: EndReason::Done }) {
+        let log_has = |kind: Kind| self.events.iter().any(|event| event.kind == kind);
+        if !self.verdict.has(FindingKind::Inconclusive) || log_has(Kind::Ended { why: EndReason::Done }) {
             return false;
         }
         // The healthy run has shown that the application can start, so a failed start of another run is no lasting flaw.
-        self.flaw.is_none() || (trial != Trial::Healthy && !has(Kind::Application { note: Note::Watching }))
+        self.flaw.is_none() || (trial != Trial::Healthy && !log_has(Kind::Application { note: Note::Watching }))
     }
 
     pub fn history(&self) -> Option<History> {
@@ -158,8 +158,8 @@ impl Application {
             stores,
             queue,
             waits: Waits::default(),
-            healthy: OnceCell::new(),
-            checked: CancellationToken::new(),
+            healthy_result: OnceCell::new(),
+            healthy_run_ended: CancellationToken::new(),
         })
     }
 
@@ -173,7 +173,8 @@ impl Application {
     }
 
     fn estimate(&self, trial: Trial, start_ms: i64) -> RunEstimate {
-        let (length, restarts) = script::expected(trial, &self.profile, self.replicas, millis(start_ms));
+        let (length, restarts) =
+            script::expected_duration_and_starts(trial, &self.profile, self.replicas, millis(start_ms));
         RunEstimate { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
     }
 
@@ -209,15 +210,22 @@ impl PreparedApplication {
         if let Some(verdict) = self.application.not_applicable(trial) {
             return FaultResult::without_run(verdict);
         }
-        let healthy = self.healthy(cancel);
+        let healthy = self.measure_healthy(cancel);
         if trial == Trial::Healthy {
             return healthy.await.clone();
         }
         let stop = cancel.child_token();
         let has_failed = |healthy: &FaultResult| healthy.flaw.is_some() || self.queue.concurrency().is_none();
-        let check = async { Some(healthy.await).filter(|healthy| has_failed(healthy)).inspect(|_| stop.cancel()) };
-        let (flawed, measured) = tokio::join!(check, self.measure_with_retry(trial, &stop));
-        match flawed {
+        let stop_if_healthy_fails = async {
+            let healthy = healthy.await;
+            if !has_failed(healthy) {
+                return None;
+            }
+            stop.cancel();
+            Some(healthy)
+        };
+        let (failed_healthy, measured) = tokio::join!(stop_if_healthy_fails, self.measure_with_retry(trial, &stop));
+        match failed_healthy {
             Some(healthy) if healthy.verdict.is_measured() => FaultResult::without_run(AppVerdict::inconclusive(
                 "This was not tried, because the job did not even run without a fault.",
             )),
@@ -234,7 +242,7 @@ impl PreparedApplication {
         if trials.is_empty() {
             return None;
         }
-        cancel.run_until_cancelled(self.checked.run_until_cancelled(self.queue.opened())).await?;
+        cancel.run_until_cancelled(self.healthy_run_ended.run_until_cancelled(self.queue.opened())).await?;
         let concurrency = self.queue.concurrency()?;
         trials.insert(Trial::Healthy);
         Some(concurrency.forecast(
@@ -247,9 +255,9 @@ impl PreparedApplication {
         self.waits.in_words()
     }
 
-    async fn healthy(&self, cancel: &CancellationToken) -> &FaultResult {
-        let healthy = self.healthy.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
-        self.checked.cancel();
+    async fn measure_healthy(&self, cancel: &CancellationToken) -> &FaultResult {
+        let healthy = self.healthy_result.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
+        self.healthy_run_ended.cancel();
         healthy
     }
 
@@ -302,7 +310,7 @@ impl PreparedApplication {
         env.recorder.note(Kind::Application { note: Note::Trial { trial } });
         env.recorder.note(Kind::Application { note: Note::Rules { version: RULES } });
         let played = Box::pin(self.play_in(&env, trial, &entry, permit, cancel)).await;
-        Box::pin(env.end(played.unwrap_or_else(|error| note(&env, &error)))).await;
+        Box::pin(env.end(played.unwrap_or_else(|error| log_failure(&env, &error)))).await;
         Ok(env.recorder.log().after(0))
     }
 
@@ -340,14 +348,14 @@ impl PreparedApplication {
             bank: &bank,
             replicas: &replicas,
             queue,
-            seen: ResourceObservations::default(),
+            observations: ResourceObservations::default(),
         };
         let names = application.replica_names();
         let played = tokio::select! {
             played = Box::pin(script.play(entry)) => played,
             () = cancel.cancelled() => Ok(EndReason::Interrupted),
             never = replicas.startup().follow(&replicas, &bank) => match never {},
-            never = load::follow(&replicas, &names, &env.recorder) => match never {},
+            never = load::log_cpu_waits(&replicas, &names, &env.recorder) => match never {},
             never = monitor.follow(), if trial == Trial::Healthy => match never {},
         };
         if trial == Trial::Healthy {
@@ -359,7 +367,7 @@ impl PreparedApplication {
 }
 
 /// Logs why a run cannot go on.
-fn note(env: &Environment, error: &ActionError) -> EndReason {
+fn log_failure(env: &Environment, error: &ActionError) -> EndReason {
     env.recorder.note(Kind::Trouble { problem: error.problem() });
     if matches!(error, ActionError::Inconclusive(_)) { EndReason::Inconclusive } else { EndReason::LabFailed }
 }

@@ -22,9 +22,9 @@ use tokio_util::task::AbortOnDropHandle;
 use super::launch::{self, LaunchError};
 use super::port::ReservedPort;
 
-const START_LIMIT: Duration = Duration::from_secs(60);
-const GRACE: Duration = Duration::from_secs(30);
-const POLL: Duration = Duration::from_millis(100);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+const SIGTERM_GRACE: Duration = Duration::from_secs(30);
+const PORT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) struct OtherStore {
     warden: Warden,
@@ -50,7 +50,7 @@ impl OtherStore {
         folder: &Path,
         recorder: Recorder,
     ) -> std::io::Result<OtherStore> {
-        let port = ReservedPort::free()?;
+        let port = ReservedPort::reserve()?;
         Ok(OtherStore {
             warden: warden.clone(),
             program: program.clone(),
@@ -96,15 +96,15 @@ impl OtherStore {
         let (process, output) = launch::launch(&self.warden, &self.program, &self.variables()).await?;
         self.current.lock().process = Some(process.clone());
         let reader = tokio::spawn(output.read(drop));
-        let listens = async {
+        let port_is_open = async {
             while TcpStream::connect(self.address()).await.is_err() {
-                sleep(POLL).await;
+                sleep(PORT_POLL_INTERVAL).await;
             }
         };
         let failure = tokio::select! {
             exit = process.exited() => Some(format!("ended with {exit}")),
-            opened = timeout(START_LIMIT, listens) => {
-                opened.err().map(|_| format!("did not open its port within {} s", START_LIMIT.as_secs()))
+            opened = timeout(START_TIMEOUT, port_is_open) => {
+                opened.err().map(|_| format!("did not open its port within {} s", START_TIMEOUT.as_secs()))
             }
         };
         if let Some(failure) = failure {
@@ -115,7 +115,7 @@ impl OtherStore {
             )));
         }
         self.current.lock().incarnation += 1;
-        self.record(&process, ProcessState::Started);
+        self.log_process_state(&process, ProcessState::Started);
         let recorder = self.recorder.clone();
         let crash_logger = tokio::spawn(async move {
             let exit = process.exited().await;
@@ -139,12 +139,12 @@ impl OtherStore {
     /// Ends the store with SIGTERM, so that it can save its data.
     pub(super) async fn shut_down(&self) -> Result<(), LaunchError> {
         let Some(process) = self.stop_supervising() else { return Ok(()) };
-        let exit = process.end(Signal::SIGTERM, GRACE).await?;
-        self.record(&process, ProcessState::Gone);
+        let exit = process.end(Signal::SIGTERM, SIGTERM_GRACE).await?;
+        self.log_process_state(&process, ProcessState::Gone);
         if exit == Exit::Signal(Signal::SIGKILL as i32) {
             return Err(LaunchError::Failed(format!(
                 "was still running {} s after SIGTERM, so it may not have saved its data. If a script starts it, use `exec`.",
-                GRACE.as_secs()
+                SIGTERM_GRACE.as_secs()
             )));
         }
         Ok(())
@@ -165,7 +165,7 @@ impl OtherStore {
         current.process.clone()
     }
 
-    fn record(&self, process: &Process, state: ProcessState) {
+    fn log_process_state(&self, process: &Process, state: ProcessState) {
         let incarnation = self.current.lock().incarnation;
         self.recorder.note(Kind::Process {
             process: ProcessName::Store(Endpoint::Other),

@@ -12,8 +12,8 @@ use engine::warden::processes;
 use nix::sys::signal::Signal;
 
 /// The unit of CPU time in `/proc`.
-const TICK_MS: i64 = 10;
-const LISTING_AGE: Duration = Duration::from_millis(400);
+const CLOCK_TICK_MS: i64 = 10;
+const MAX_PROCESS_LIST_AGE: Duration = Duration::from_millis(400);
 
 /// Some processes, and all their descendants.
 pub(super) struct ProcessTree(Vec<u32>);
@@ -24,7 +24,7 @@ pub(super) async fn inspect<T: Default + Send + 'static>(roots: Vec<u32>, read: 
         return T::default();
     }
     let task = tokio::task::spawn_blocking(move || {
-        let descendants = roots.iter().flat_map(|root| processes::recent_descendants(*root, LISTING_AGE));
+        let descendants = roots.iter().flat_map(|root| processes::recent_descendants(*root, MAX_PROCESS_LIST_AGE));
         read(&ProcessTree(roots.iter().copied().chain(descendants).collect()))
     });
     task.await.unwrap_or_default()
@@ -33,10 +33,16 @@ pub(super) async fn inspect<T: Default + Send + 'static>(roots: Vec<u32>, read: 
 impl ProcessTree {
     /// Includes the time of children that have ended.
     pub(super) fn cpu_ms(&self) -> Option<i64> {
-        let ticks = |stat: String| -> Option<i64> {
-            stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(4).map(|ticks| ticks.parse::<i64>().ok()).sum()
+        let cpu_ticks = |stat: String| -> Option<i64> {
+            let (_, fields_after_name) = stat.rsplit_once(')')?;
+            // These four fields are utime, stime, cutime and cstime.
+            let times = fields_after_name.split_whitespace().skip(11).take(4);
+            times.map(|ticks| ticks.parse::<i64>().ok()).sum()
         };
-        self.0.iter().filter_map(|pid| Some(ticks(read(*pid, "stat"))? * TICK_MS)).reduce(|sum, ms| sum + ms)
+        self.0
+            .iter()
+            .filter_map(|pid| Some(cpu_ticks(read_proc_file(*pid, "stat"))? * CLOCK_TICK_MS))
+            .reduce(|sum, ms| sum + ms)
     }
 
     /// Whether one of its threads runs, or waits for a core.
@@ -60,14 +66,15 @@ impl ProcessTree {
     }
 
     pub(super) fn bytes(&self) -> u64 {
-        self.0.iter().filter_map(|pid| bytes_in(&read(*pid, "status"), "VmRSS:")).sum()
+        self.0.iter().filter_map(|pid| kilobyte_field_as_bytes(&read_proc_file(*pid, "status"), "VmRSS:")).sum()
     }
 
     /// The descendants that are another program than the first process and have a handler for SIGTERM, with their names.
     pub(super) fn awaiting_sigterm(&self) -> Vec<(u32, String)> {
-        let name = |pid: &u32| read(*pid, "comm").trim().to_owned();
+        let name = |pid: &u32| read_proc_file(*pid, "comm").trim().to_owned();
         let has_handler = |pid: &&u32| {
-            let mask = field(&read(**pid, "status"), "SigCgt:").and_then(|mask| u64::from_str_radix(mask, 16).ok());
+            let mask = field_value(&read_proc_file(**pid, "status"), "SigCgt:")
+                .and_then(|mask| u64::from_str_radix(mask, 16).ok());
             mask.is_some_and(|mask| mask >> (Signal::SIGTERM as i32 - 1) & 1 == 1)
         };
         // The kernel's name is that of the main thread, which some runtimes change.
@@ -82,7 +89,9 @@ impl ProcessTree {
     pub(super) fn peers(&self) -> BTreeSet<SocketAddr> {
         let files = self.0.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/fd"))).flatten().flatten();
         let inode = |file: fs::DirEntry| {
-            fs::read_link(file.path()).ok()?.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+            let target = fs::read_link(file.path()).ok()?;
+            let digits = target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?;
+            digits.parse().ok()
         };
         let inodes: BTreeSet<u64> = files.filter_map(inode).collect();
         if inodes.is_empty() {
@@ -93,11 +102,16 @@ impl ProcessTree {
     }
 }
 
+/// The outside peers of the sockets with these `inodes`. `table` has the format of `/proc/net/tcp`.
 fn peers_in(table: &str, inodes: &BTreeSet<u64>) -> BTreeSet<SocketAddr> {
     let socket = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
-        inodes.get(&fields.get(9)?.parse().ok()?)?;
-        Some((address(fields[1])?, address(fields[2])?))
+        let inode: u64 = fields.get(9)?.parse().ok()?;
+        if !inodes.contains(&inode) {
+            return None;
+        }
+        let (local, peer) = (parse_address(fields[1])?, parse_address(fields[2])?);
+        Some((local, peer))
     };
     let (listening, connected): (Vec<_>, Vec<_>) =
         table.lines().filter_map(socket).partition(|(_, peer)| peer.port() == 0);
@@ -109,7 +123,7 @@ fn peers_in(table: &str, inodes: &BTreeSet<u64>) -> BTreeSet<SocketAddr> {
 }
 
 /// The kernel prints an IP address as 32-bit words in the machine's byte order.
-fn address(text: &str) -> Option<SocketAddr> {
+fn parse_address(text: &str) -> Option<SocketAddr> {
     let (ip, port) = text.split_once(':')?;
     let word = |at: usize| Some(u32::from_str_radix(ip.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
     let ip = match ip.len() {
@@ -121,21 +135,21 @@ fn address(text: &str) -> Option<SocketAddr> {
 
 /// The memory that new processes can get, within a container's limit if there is one.
 pub(super) fn free_bytes() -> Option<u64> {
-    let available = bytes_in(&fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")?;
+    let available = kilobyte_field_as_bytes(&fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")?;
     let limit = |file| fs::read_to_string(Path::new("/sys/fs/cgroup").join(file)).ok()?.trim().parse().ok();
     Some(["memory.max", "memory/memory.limit_in_bytes"].into_iter().filter_map(limit).fold(available, u64::min))
 }
 
-fn read(pid: u32, file: &str) -> String {
+fn read_proc_file(pid: u32, file: &str) -> String {
     fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default()
 }
 
-fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+fn field_value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()
 }
 
-fn bytes_in(text: &str, name: &str) -> Option<u64> {
-    Some(field(text, name)?.parse::<u64>().ok()? << 10)
+fn kilobyte_field_as_bytes(text: &str, name: &str) -> Option<u64> {
+    Some(field_value(text, name)?.parse::<u64>().ok()? << 10)
 }
 
 #[cfg(all(test, target_endian = "little"))]

@@ -41,17 +41,18 @@ pub(super) enum RunPriority {
 pub(super) struct AppRunQueue {
     cpu: Arc<Cpu>,
     /// The share of the run whose needs are not known yet.
-    first_share: u32,
+    unmeasured_run_share: u32,
     state: watch::Sender<AppQueueState>,
 }
 
 #[derive(Default)]
 struct AppQueueState {
     concurrency: Option<Concurrency>,
-    tickets: u64,
+    last_ticket_number: u64,
     runs: BTreeMap<QueueKey, RunStage>,
 }
 
+/// A run's priority and its ticket number, which orders runs of equal priority.
 type QueueKey = (RunPriority, u64);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -59,11 +60,12 @@ enum RunStage {
     Waiting,
     Starting,
     Up,
+    /// The replicas are up, and the run's ticks are being judged.
     Judged,
 }
 
 impl AppQueueState {
-    fn any_is(&self, wanted: RunStage) -> bool {
+    fn has_run_in(&self, wanted: RunStage) -> bool {
         self.runs.values().any(|stage| *stage == wanted)
     }
 
@@ -72,7 +74,7 @@ impl AppQueueState {
     }
 
     /// The run that may start now.
-    fn next(&self) -> Option<QueueKey> {
+    fn next_to_start(&self) -> Option<QueueKey> {
         let (first, _) = self.runs.iter().find(|(_, stage)| **stage == RunStage::Waiting)?;
         let running: Vec<RunPriority> = self
             .runs
@@ -83,7 +85,7 @@ impl AppQueueState {
         let has_room = match (first.0, self.concurrency) {
             (priority, None) => priority == RunPriority::Healthy,
             (RunPriority::Alone, _) => running.is_empty(),
-            _ if self.runs_in_batches() && self.any_is(RunStage::Judged) => false,
+            _ if self.runs_in_batches() && self.has_run_in(RunStage::Judged) => false,
             (_, Some(concurrency)) => running.len() < concurrency.jobs && !running.contains(&RunPriority::Alone),
         };
         has_room.then_some(*first)
@@ -101,7 +103,9 @@ impl AppQueueEntry<'_> {
     pub(super) async fn wait_for_batch(&self) {
         self.move_to(RunStage::Up);
         self.queue
-            .until(|state| !state.runs_in_batches() || (!state.any_is(RunStage::Starting) && state.next().is_none()))
+            .wait_until(|state| {
+                !state.runs_in_batches() || (!state.has_run_in(RunStage::Starting) && state.next_to_start().is_none())
+            })
             .await;
         self.move_to(RunStage::Judged);
     }
@@ -119,7 +123,7 @@ impl Drop for AppQueueEntry<'_> {
 
 impl AppRunQueue {
     pub(super) fn new(cpu: Arc<Cpu>, processes: usize) -> AppRunQueue {
-        AppRunQueue { cpu, first_share: processes.min(cores()) as u32 * CORE, state: watch::Sender::default() }
+        AppRunQueue { cpu, unmeasured_run_share: processes.min(cores()) as u32 * CORE, state: watch::Sender::default() }
     }
 
     pub(super) fn concurrency(&self) -> Option<Concurrency> {
@@ -132,23 +136,25 @@ impl AppRunQueue {
     }
 
     pub(super) async fn opened(&self) {
-        self.until(|state| state.concurrency.is_some()).await;
+        self.wait_until(|state| state.concurrency.is_some()).await;
     }
 
     /// Only the first run in the queue asks for the CPU, so a restart does not have to wait for all the others.
     pub(super) async fn enter(&self, priority: RunPriority) -> (AppQueueEntry<'_>, CpuPermit) {
         let mut ticket = (priority, 0);
         self.state.send_modify(|state| {
-            state.tickets += 1;
-            ticket.1 = state.tickets;
+            state.last_ticket_number += 1;
+            ticket.1 = state.last_ticket_number;
             state.runs.insert(ticket, RunStage::Waiting);
         });
         let entry = AppQueueEntry { queue: self, ticket };
-        let is_next = |state: &AppQueueState| state.next() == Some(ticket);
+        let is_next = |state: &AppQueueState| state.next_to_start() == Some(ticket);
         loop {
-            self.until(is_next).await;
+            self.wait_until(is_next).await;
             let permit = self
-                .reserve_cpu(self.concurrency().map_or(self.first_share, |concurrency| concurrency.share_of_run()))
+                .reserve_cpu(
+                    self.concurrency().map_or(self.unmeasured_run_share, |concurrency| concurrency.share_of_run()),
+                )
                 .await;
             // A run that is repeated may have gone ahead meanwhile.
             let has_entered = self
@@ -164,9 +170,9 @@ impl AppRunQueue {
         CpuPermit { _share: if share == 0 { None } else { self.cpu.0.clone().acquire_many_owned(share).await.ok() } }
     }
 
-    async fn until(&self, holds: impl FnMut(&AppQueueState) -> bool) {
+    async fn wait_until(&self, condition: impl FnMut(&AppQueueState) -> bool) {
         // This cannot fail: `self` keeps the sender alive.
-        _ = self.state.subscribe().wait_for(holds).await;
+        _ = self.state.subscribe().wait_for(condition).await;
     }
 }
 

@@ -30,12 +30,12 @@ use super::startup::Startup;
 use super::{Application, millis};
 
 /// How long a replica has after SIGTERM.
-const GRACE: Duration = Duration::from_secs(15);
+const SIGTERM_GRACE: Duration = Duration::from_secs(15);
 /// How many lines of output the log keeps of one process, and of the whole run.
-const MAX_LINES: usize = 1000;
-const MAX_LINES_OF_RUN: usize = 3000;
+const MAX_LINES_PER_PROCESS: usize = 1000;
+const MAX_LINES_PER_RUN: usize = 3000;
 const MAX_DESCENDANTS: usize = 200;
-const COUNT_INTERVAL: Duration = Duration::from_secs(5);
+const DESCENDANT_COUNT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long a process or a store is away before it starts again: 3 s, but well within a period.
 pub(super) fn downtime(profile: &Profile) -> Duration {
@@ -51,7 +51,7 @@ pub(super) struct AppReplicas {
     startup: Startup,
     other_store: Option<OtherStore>,
     replicas: Mutex<BTreeMap<String, AppReplica>>,
-    lines: AtomicUsize,
+    logged_line_count: AtomicUsize,
 }
 
 #[derive(Default)]
@@ -67,7 +67,7 @@ struct AppReplica {
 }
 
 /// A process, and the task that reads its output and returns the last lines.
-type Started = (Process, tokio::task::JoinHandle<String>);
+type LaunchedProcess = (Process, tokio::task::JoinHandle<String>);
 
 impl AppReplicas {
     /// `permit` is for the first start.
@@ -95,7 +95,7 @@ impl AppReplicas {
             startup,
             other_store,
             replicas: Mutex::default(),
-            lines: AtomicUsize::new(0),
+            logged_line_count: AtomicUsize::new(0),
         })
     }
 
@@ -108,12 +108,12 @@ impl AppReplicas {
     }
 
     /// How long a replica took to start in the healthy run.
-    pub(super) fn start_took(&self) -> Duration {
+    pub(super) fn healthy_start_duration(&self) -> Duration {
         millis(self.startup.inspect(|starts| starts.measured()).map_or(0, |start| start.took_ms))
     }
 
     /// How long to wait for a replica that is started again.
-    pub(super) fn start_limit(&self) -> Duration {
+    pub(super) fn restart_timeout(&self) -> Duration {
         millis(self.startup.inspect(|starts| starts.restart_limit_ms()))
     }
 
@@ -181,19 +181,19 @@ impl AppReplicas {
         let ports = self.env.links.add_adapter_ports(name).map_err(ActionError::lab)?;
         let mut replicas = self.replicas.lock();
         let replica = replicas.entry(name.to_owned()).or_default();
-        let own = replica.port.take().map_or_else(ReservedPort::free, Ok).map_err(ActionError::lab)?;
-        Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(own)))
+        let app_port = replica.port.take().map_or_else(ReservedPort::reserve, Ok).map_err(ActionError::lab)?;
+        Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(app_port)))
     }
 
     /// Starts one process. Returns `None` if the program cannot be started, which the log then says.
-    async fn launch(self: &Arc<Self>, name: &str, command: usize) -> Result<Option<Started>, ActionError> {
+    async fn launch(self: &Arc<Self>, name: &str, command: usize) -> Result<Option<LaunchedProcess>, ActionError> {
         let variables = self.variables(name)?;
         let asked_us = now_us();
         let (process, output) = match launch::launch(&self.warden, &self.application.run[command], &variables).await {
             Ok(launched) => launched,
             Err(LaunchError::Warden(error)) => return Err(ActionError::lab(error)),
             Err(error) => {
-                self.bank.state.lock().app_problem(AppProblem::CannotStart, format!("The application {error}"));
+                self.bank.state.lock().log_app_problem(AppProblem::CannotStart, format!("The application {error}"));
                 return Ok(None);
             }
         };
@@ -206,7 +206,7 @@ impl AppReplicas {
             (replica.incarnation, is_first)
         };
         if is_first {
-            self.record(name, ProcessState::Started, asked_us);
+            self.log_process_state(name, ProcessState::Started, asked_us);
         }
         let (replicas, name) = (self.clone(), name.to_owned());
         let mut lines = 0;
@@ -218,24 +218,24 @@ impl AppReplicas {
     }
 
     fn record_line(&self, name: &str, incarnation: u32, nth: usize, text: String) {
-        if nth <= MAX_LINES && self.lines.fetch_add(1, Ordering::Relaxed) < MAX_LINES_OF_RUN {
+        if nth <= MAX_LINES_PER_PROCESS && self.logged_line_count.fetch_add(1, Ordering::Relaxed) < MAX_LINES_PER_RUN {
             let source = Source::Replica { name: name.to_owned(), incarnation };
             self.env.recorder.record(now_us(), None, source, Kind::Application { note: Note::Output { text } });
         } else {
             let text = format!(
-                "The application floods its output. The log keeps {MAX_LINES} lines of a process, and \
-                 {MAX_LINES_OF_RUN} of a run."
+                "The application floods its output. The log keeps {MAX_LINES_PER_PROCESS} lines of a process, and \
+                 {MAX_LINES_PER_RUN} of a run."
             );
-            self.bank.state.lock().app_problem(AppProblem::FloodsOutput, text);
+            self.bank.state.lock().log_app_problem(AppProblem::FloodsOutput, text);
         }
     }
 
     /// Starts one command of a replica again whenever its process exits.
-    async fn supervise(self: Arc<Self>, name: String, command: usize, mut started: Started) {
+    async fn supervise(self: Arc<Self>, name: String, command: usize, mut started: LaunchedProcess) {
         let is_whole_replica = self.application.run.len() == 1;
         loop {
             let (process, reader) = started;
-            let exit = self.exit_of(&name, &process).await;
+            let exit = self.wait_for_exit(&name, &process).await;
             if is_whole_replica {
                 self.end_incarnation(&name);
             }
@@ -261,17 +261,18 @@ impl AppReplicas {
     }
 
     /// Waits until a process has exited. Kills it if it keeps forking.
-    async fn exit_of(&self, name: &str, process: &Process) -> Exit {
+    async fn wait_for_exit(&self, name: &str, process: &Process) -> Exit {
         loop {
-            if let Ok(exit) = timeout(COUNT_INTERVAL, process.exited()).await {
+            if let Ok(exit) = timeout(DESCENDANT_COUNT_INTERVAL, process.exited()).await {
                 return exit;
             }
             let pid = process.pid();
-            let count =
-                tokio::task::spawn_blocking(move || processes::recent_descendants(pid, COUNT_INTERVAL / 2).len());
+            let count = tokio::task::spawn_blocking(move || {
+                processes::recent_descendants(pid, DESCENDANT_COUNT_INTERVAL / 2).len()
+            });
             if count.await.unwrap_or(0) > MAX_DESCENDANTS {
                 let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
-                self.bank.state.lock().app_problem(AppProblem::Forks, text);
+                self.bank.state.lock().log_app_problem(AppProblem::Forks, text);
                 _ = process.kill().await;
             }
         }
@@ -279,12 +280,14 @@ impl AppReplicas {
 
     fn end_incarnation(&self, name: &str) {
         self.bank.state.lock().remove_replica(name);
-        self.record(name, ProcessState::Gone, now_us());
+        self.log_process_state(name, ProcessState::Gone, now_us());
     }
 
     /// Stops restarting a replica's processes, and returns them.
     fn stop_supervising(&self, name: &str) -> Vec<Process> {
-        self.replicas.lock().get_mut(name).into_iter().for_each(|replica| replica.supervisors.clear());
+        if let Some(replica) = self.replicas.lock().get_mut(name) {
+            replica.supervisors.clear();
+        }
         self.processes(name)
     }
 
@@ -320,12 +323,12 @@ impl AppReplicas {
 
     /// As in a container, only the started process gets the signal, and its descendants die with it.
     async fn terminate_one(&self, name: &str, process: &Process) -> Result<(), ActionError> {
-        let awaiting = probe::inspect(vec![process.pid()], ProcessTree::awaiting_sigterm).await;
-        let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActionError::lab)?;
+        let sigterm_handlers = probe::inspect(vec![process.pid()], ProcessTree::awaiting_sigterm).await;
+        let exit = process.end(Signal::SIGTERM, SIGTERM_GRACE).await.map_err(ActionError::lab)?;
         if exit == Exit::Signal(Signal::SIGKILL as i32) {
-            let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
-            self.bank.state.lock().app_problem(AppProblem::IgnoredSigterm, text);
-        } else if let Some((_, child)) = awaiting.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
+            let text = format!("{name} was still running {} s after SIGTERM, and was killed.", SIGTERM_GRACE.as_secs());
+            self.bank.state.lock().log_app_problem(AppProblem::IgnoredSigterm, text);
+        } else if let Some((_, child)) = sigterm_handlers.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
             && let Some(AdapterProgram { command: launcher, .. }) = self.program_of(name, process)
         {
             let text = format!(
@@ -333,14 +336,15 @@ impl AppReplicas {
                  `{child}` was killed, as it would be in a container. Start `{child}` directly, or with `exec` in a \
                  script, both in `run` and in production."
             );
-            self.bank.state.lock().app_problem(AppProblem::SigtermNotPassedOn, text);
+            self.bank.state.lock().log_app_problem(AppProblem::SigtermNotPassedOn, text);
         }
         Ok(())
     }
 
     fn program_of(&self, name: &str, process: &Process) -> Option<&AdapterProgram> {
         let replicas = self.replicas.lock();
-        let (command, _) = replicas.get(name)?.processes.iter().find(|(_, own)| own.pid() == process.pid())?;
+        let (command, _) =
+            replicas.get(name)?.processes.iter().find(|(_, candidate)| candidate.pid() == process.pid())?;
         self.application.run.get(*command)
     }
 
@@ -352,14 +356,14 @@ impl AppReplicas {
                 .await
                 .map_err(|error| ActionError::Inconclusive(format!("{name} could not be paused: {error}.")))?;
         }
-        self.record(name, ProcessState::Stopped, asked_us);
+        self.log_process_state(name, ProcessState::Stopped, asked_us);
         self.env.begin_fault(Fault::Pause { process: ProcessName::Replica(name.to_owned()) }, asked_us, Some(now_us()));
         Ok(())
     }
 
     pub(super) async fn resume(&self, name: &str) {
         self.env.end_faults(|open| open.replica() == Some(name));
-        self.record(name, ProcessState::Continued, now_us());
+        self.log_process_state(name, ProcessState::Continued, now_us());
         // A process may exit as soon as another one continues.
         join_all(self.processes(name).iter().map(Process::cont)).await;
     }
@@ -381,7 +385,7 @@ impl AppReplicas {
         }
     }
 
-    fn record(&self, name: &str, state: ProcessState, at_us: u64) {
+    fn log_process_state(&self, name: &str, state: ProcessState, at_us: u64) {
         let replicas = self.replicas.lock();
         let Some(replica) = replicas.get(name) else { return };
         let pid = replica.processes.values().next().map_or(0, Process::pid);

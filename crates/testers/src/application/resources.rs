@@ -19,8 +19,8 @@ use super::queue::{AppRunQueue, cores};
 use super::replicas::AppReplicas;
 use super::startup::monotonic_ms;
 
-/// No divisor of a period, so that the looks do not always miss the same moment.
-const INTERVAL: Duration = Duration::from_millis(430);
+/// This is no divisor of a period, so that the samples do not always miss the same moment.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(430);
 /// A connection to one of these ports is unlikely to carry a lock.
 const WEB_PORTS: [u16; 2] = [80, 443];
 
@@ -30,7 +30,7 @@ pub(super) struct ResourceMonitor<'a> {
     pub bank: &'a AppBank,
     pub replicas: &'a AppReplicas,
     pub queue: &'a AppRunQueue,
-    pub seen: ResourceObservations,
+    pub observations: ResourceObservations,
 }
 
 #[derive(Default)]
@@ -45,17 +45,20 @@ pub(super) struct ResourceObservations {
 impl ResourceMonitor<'_> {
     pub(super) async fn follow(&mut self) -> Infallible {
         loop {
-            sleep(INTERVAL).await;
-            self.look_at_connections().await;
+            sleep(SAMPLE_INTERVAL).await;
+            self.check_connections().await;
             let starts = self.replicas.startup().inspect(|starts| starts.clone());
-            if self.seen.up.is_none() && starts.count() == self.application.replicas && starts.measured().is_some() {
-                self.seen.up = Some((monotonic_ms(), probe::inspect(self.pids(), ProcessTree::cpu_ms).await));
+            if self.observations.up.is_none()
+                && starts.count() == self.application.replicas
+                && starts.measured().is_some()
+            {
+                self.observations.up = Some((monotonic_ms(), probe::inspect(self.pids(), ProcessTree::cpu_ms).await));
             }
             // One tick is too little to tell. So the other runs wait for as long as the suspicion lasts.
-            if let Some((up_ms, _)) = self.seen.up
+            if let Some((up_ms, _)) = self.observations.up
                 && starts.judging_began_ms.is_some()
                 && self.queue.concurrency().is_none()
-                && !self.agree_without_store(up_ms)
+                && !self.replicas_agree_without_store(up_ms)
             {
                 self.set_concurrency().await;
             }
@@ -65,12 +68,12 @@ impl ResourceMonitor<'_> {
     /// Call this when the script has ended, while the replicas still run.
     pub(super) async fn finish(&mut self) {
         let Some(judging_began_ms) = self.replicas.startup().inspect(|starts| starts.judging_began_ms) else { return };
-        if self.agree_without_store(judging_began_ms) {
-            self.seen.shares_state = true;
+        if self.replicas_agree_without_store(judging_began_ms) {
+            self.observations.shares_state = true;
             let has_seen_enough = monotonic_ms() - judging_began_ms > self.application.profile.period_ms() * 3 / 2;
             if has_seen_enough {
                 let text = check::shares_something(&self.application.profile);
-                self.bank.state.lock().app_problem(AppProblem::SharesSomething, text);
+                self.bank.state.lock().log_app_problem(AppProblem::SharesSomething, text);
             }
         }
         if self.queue.concurrency().is_none() {
@@ -78,31 +81,31 @@ impl ResourceMonitor<'_> {
         }
     }
 
-    async fn look_at_connections(&mut self) {
+    async fn check_connections(&mut self) {
         let mut has_session = false;
         for name in self.application.replica_names() {
             let links = self.env.links.add_adapter_ports(&name).unwrap_or_default();
             let job_url = self.bank.url(&name).parse::<hyper::Uri>().unwrap_or_default();
             for peer in probe::inspect(self.replicas.pids(&name), ProcessTree::peers).await {
-                let is_at = |port: u16| peer.ip().is_loopback() && peer.port() == port;
-                if links.values().copied().any(is_at) {
+                let is_local_port = |port: u16| peer.ip().is_loopback() && peer.port() == port;
+                if links.values().copied().any(is_local_port) {
                     has_session = true;
-                } else if !job_url.port_u16().is_some_and(is_at) {
-                    self.seen.shares_state |= !WEB_PORTS.contains(&peer.port());
+                } else if !job_url.port_u16().is_some_and(is_local_port) {
+                    self.observations.shares_state |= !WEB_PORTS.contains(&peer.port());
                     self.bank
                         .state
                         .lock()
-                        .app_problem(AppProblem::OutsideConnection, check::outside_connection(&name, peer));
+                        .log_app_problem(AppProblem::OutsideConnection, check::outside_connection(&name, peer));
                 }
             }
         }
-        self.seen.has_session = has_session;
+        self.observations.has_session = has_session;
     }
 
     /// Whether each tick has had one replica, although none of them has had to do with a store since `since_ms`.
-    fn agree_without_store(&self, since_ms: i64) -> bool {
+    fn replicas_agree_without_store(&self, since_ms: i64) -> bool {
         let has_traffic = self.replicas.startup().inspect(|starts| starts.traffic_ms >= Some(since_ms));
-        if self.application.replicas < 2 || has_traffic || self.seen.has_session {
+        if self.application.replicas < 2 || has_traffic || self.observations.has_session {
             return false;
         }
         let events = self.env.recorder.log().after(0);
@@ -112,11 +115,12 @@ impl ResourceMonitor<'_> {
     async fn set_concurrency(&self) {
         let Some(start) = self.replicas.startup().inspect(|starts| starts.measured()) else { return };
         let replicas = self.application.replicas;
-        let cpu_ms = self.seen.up.and_then(|(_, cpu_ms)| cpu_ms).map_or(start.took_ms, |all| all / replicas as i64);
+        let cpu_ms =
+            self.observations.up.and_then(|(_, cpu_ms)| cpu_ms).map_or(start.took_ms, |all| all / replicas as i64);
         let mut pids = self.pids();
         pids.extend(self.replicas.other_store().and_then(OtherStore::pid));
         let bytes = probe::inspect(pids, ProcessTree::bytes).await;
-        let needs = ResourceNeeds { start, replicas, cpu_ms, bytes, shares_state: self.seen.shares_state };
+        let needs = ResourceNeeds { start, replicas, cpu_ms, bytes, shares_state: self.observations.shares_state };
         let machine = MachineResources { cores: cores(), free_bytes: probe::free_bytes() };
         tracing::debug!(?needs, ?machine, "the application's start is measured");
         self.queue.open(Concurrency::new(needs, machine, self.application.jobs));

@@ -27,12 +27,12 @@ use super::other_store::OtherStore;
 use super::port::ReservedPort;
 use super::{Application, PrepareError};
 
-const LIMIT: Duration = Duration::from_secs(300);
-const NAME: &str = "setup";
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
+const SETUP_NAME: &str = "setup";
 /// The file that Redis saves its data to, and loads at its start.
-const DUMP: &str = "dump.rdb";
+const REDIS_DUMP_FILE: &str = "dump.rdb";
 /// The folder of the application's own store.
-const OTHER: &str = "other";
+const OTHER_STORE_FOLDER: &str = "other";
 
 /// The data of the stores after `setup`.
 pub(super) struct PreparedStores {
@@ -43,24 +43,24 @@ impl PreparedStores {
     pub(super) async fn fill(lab: &Lab, application: &Application) -> Result<PreparedStores, PrepareError> {
         let stores = PreparedStores { folder: lab.new_folder() };
         private_folder(&stores.folder, lab.store_user()).map_err(LabError::from)?;
-        let other = stores.prepare_other(lab, application).await?;
+        let other_store = stores.prepare_other(lab, application).await?;
         let arena = lab.arena_with_nodes(&BTreeMap::new(), vec![1]).await?;
         let filled = async {
             create_database(&arena).await?;
-            if let Some(other) = &other {
-                other.launch().await.map_err(failure_of("other_store.run"))?;
+            if let Some(other_store) = &other_store {
+                other_store.launch().await.map_err(blame_command("other_store.run"))?;
             }
             if let Some(setup) = &application.setup {
-                run(lab, &arena, other.as_ref(), setup).await?;
+                run_setup(lab, &arena, other_store.as_ref(), setup).await?;
             }
-            if let Some(other) = &other {
-                other.shut_down().await.map_err(failure_of("other_store.run"))?;
+            if let Some(other_store) = &other_store {
+                other_store.shut_down().await.map_err(blame_command("other_store.run"))?;
             }
-            Ok(stores.keep(&arena).await?)
+            Ok(stores.save_store_data(&arena).await?)
         };
         let filled: Result<(), PrepareError> = filled.await;
-        if let Some(other) = &other {
-            other.end().await;
+        if let Some(other_store) = &other_store {
+            other_store.end().await;
         }
         arena.close().await;
         filled.map(|()| stores)
@@ -68,11 +68,11 @@ impl PreparedStores {
 
     async fn prepare_other(&self, lab: &Lab, application: &Application) -> Result<Option<OtherStore>, PrepareError> {
         let Some(commands) = &application.other_store else { return Ok(None) };
-        let folder = self.folder.join(OTHER);
+        let folder = self.folder.join(OTHER_STORE_FOLDER);
         private_folder(&folder, None).map_err(LabError::from)?;
-        let store = OtherStore::new(lab.warden(), &commands.run, &folder, Recorder::default()).map_err(failed)?;
+        let store = OtherStore::new(lab.warden(), &commands.run, &folder, Recorder::default()).map_err(lab_error)?;
         if let Some(prepare) = &commands.prepare {
-            run_to_end(lab, prepare, &store.variables()).await.map_err(failure_of("other_store.prepare"))?;
+            run_to_end(lab, prepare, &store.variables()).await.map_err(blame_command("other_store.prepare"))?;
         }
         Ok(Some(store))
     }
@@ -84,7 +84,7 @@ impl PreparedStores {
         env: &Environment,
         run: &AdapterProgram,
     ) -> Result<OtherStore, ActionError> {
-        let from = self.folder.join(OTHER);
+        let from = self.folder.join(OTHER_STORE_FOLDER);
         let to = lab.new_folder();
         let store = OtherStore::new(lab.warden(), run, &to, env.recorder.clone()).map_err(ActionError::lab)?;
         let copied = tokio::task::spawn_blocking(move || copy_tree(&from, &to, None)).await;
@@ -93,9 +93,9 @@ impl PreparedStores {
         Ok(store)
     }
 
-    async fn keep(&self, arena: &Arena) -> Result<(), LabError> {
+    async fn save_store_data(&self, arena: &Arena) -> Result<(), LabError> {
         redis::cmd("SAVE").query_async::<()>(&mut arena.connect_redis(1).await?).await?;
-        at(&self.folder, fs::copy(dump_of(arena)?, self.folder.join(DUMP)))?;
+        at(&self.folder, fs::copy(redis_dump_path(arena)?, self.folder.join(REDIS_DUMP_FILE)))?;
         arena.keep_postgres(&self.folder).await
     }
 
@@ -107,9 +107,10 @@ impl PreparedStores {
     /// Starts the run's Redis with the data of `setup`. The observer does not follow its keys, as they could fill the
     /// log.
     pub(super) async fn start_redis(&self, env: &Environment) -> Result<(), ActionError> {
-        let dump = dump_of(&env.arena).map_err(ActionError::lab)?;
+        let dump = redis_dump_path(&env.arena).map_err(ActionError::lab)?;
         // Unlike `fs::copy`, this creates a file that the store's user may read.
-        let copy = |to: &Path| fs::write(to, fs::read(self.folder.join(DUMP))?).and_then(|()| make_readable(to));
+        let copy =
+            |to: &Path| fs::write(to, fs::read(self.folder.join(REDIS_DUMP_FILE))?).and_then(|()| make_readable(to));
         copy(&dump).map_err(ActionError::lab)?;
         env.arena.start_node(1).await.map_err(ActionError::lab)?;
         env.stores.record_start(Endpoint::Redis(1)).await;
@@ -129,9 +130,9 @@ fn make_readable(file: &Path) -> std::io::Result<()> {
     fs::set_permissions(file, std::os::unix::fs::PermissionsExt::from_mode(0o644))
 }
 
-fn dump_of(arena: &Arena) -> Result<PathBuf, LabError> {
+fn redis_dump_path(arena: &Arena) -> Result<PathBuf, LabError> {
     match arena.upstream(Endpoint::Redis(1)) {
-        Some(Upstream::Unix(socket)) => Ok(socket.with_file_name(DUMP)),
+        Some(Upstream::Unix(socket)) => Ok(socket.with_file_name(REDIS_DUMP_FILE)),
         _ => Err(LabError::NotApplicable("the data of a shared Redis node")),
     }
 }
@@ -147,35 +148,42 @@ async fn create_database(arena: &Arena) -> Result<(), LabError> {
     Ok(())
 }
 
-fn failed(error: impl std::fmt::Display) -> LabError {
+fn lab_error(error: impl std::fmt::Display) -> LabError {
     LabError::Lab(error.to_string())
 }
 
 /// Blames the command with this key in `aegis.toml`, unless the lab itself has failed.
-fn failure_of(key: &str) -> impl Fn(LaunchError) -> PrepareError {
+fn blame_command(key: &str) -> impl Fn(LaunchError) -> PrepareError {
     move |error| match error {
         LaunchError::Warden(error) => LabError::from(error).into(),
         error => PrepareError::Setup(format!("`{key}` {error}")),
     }
 }
 
-async fn run(lab: &Lab, arena: &Arena, other: Option<&OtherStore>, setup: &AdapterProgram) -> Result<(), PrepareError> {
+async fn run_setup(
+    lab: &Lab,
+    arena: &Arena,
+    other_store: Option<&OtherStore>,
+    setup: &AdapterProgram,
+) -> Result<(), PrepareError> {
     // There is no bank yet, so its link refuses every connection.
     let upstream = |endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(PathBuf::new()));
-    let links = Links::start(upstream, mpsc::unbounded_channel().0).map_err(failed)?;
-    if let Some(other) = other {
-        links.set_upstream(Endpoint::Other, other.address().into());
+    let links = Links::start(upstream, mpsc::unbounded_channel().0).map_err(lab_error)?;
+    if let Some(other_store) = other_store {
+        links.set_upstream(Endpoint::Other, other_store.address().into());
     }
-    let ports = links.add(NAME).map_err(failed)?;
-    let job_url = format!("http://127.0.0.1:{}/{NAME}", ports[&Endpoint::Bank]);
-    let own = ReservedPort::free().map_err(failed)?;
-    run_to_end(lab, setup, &launch::variables(NAME, ports, &job_url, &own)).await.map_err(failure_of(NAME))
+    let ports = links.add(SETUP_NAME).map_err(lab_error)?;
+    let job_url = format!("http://127.0.0.1:{}/{SETUP_NAME}", ports[&Endpoint::Bank]);
+    let app_port = ReservedPort::reserve().map_err(lab_error)?;
+    run_to_end(lab, setup, &launch::variables(SETUP_NAME, ports, &job_url, &app_port))
+        .await
+        .map_err(blame_command(SETUP_NAME))
 }
 
 async fn run_to_end(lab: &Lab, program: &AdapterProgram, variables: &[(String, String)]) -> Result<(), LaunchError> {
     let (process, output) = launch::launch(lab.warden(), program, variables).await?;
     let ended = async {
-        let exit = timeout(LIMIT, process.exited()).await;
+        let exit = timeout(COMMAND_TIMEOUT, process.exited()).await;
         process.kill().await.map(|()| exit)
     };
     let (exit, last_lines) = tokio::join!(ended, output.read(drop));
@@ -183,6 +191,6 @@ async fn run_to_end(lab: &Lab, program: &AdapterProgram, variables: &[(String, S
     match exit? {
         Ok(exit) if exit.success() => Ok(()),
         Ok(exit) => Err(LaunchError::Failed(format!("failed with {exit}. {last_lines}"))),
-        Err(_) => Err(LaunchError::Failed(format!("did not end within {} s. {last_lines}", LIMIT.as_secs()))),
+        Err(_) => Err(LaunchError::Failed(format!("did not end within {} s. {last_lines}", COMMAND_TIMEOUT.as_secs()))),
     }
 }

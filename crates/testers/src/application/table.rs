@@ -14,8 +14,8 @@ use super::bank::AppBank;
 use super::bank_state::{MAX_CALLS_OF_RUN, PaymentRow};
 use super::launch::DATABASE;
 
-const INTERVAL: Duration = Duration::from_millis(200);
-const READ_LIMIT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The id is random, because a sequence would repeat its numbers after a failover. The application cannot delete a row.
 pub(super) async fn create(connection: &mut PgConnection) -> Result<(), sqlx::Error> {
@@ -37,8 +37,8 @@ impl AppBank {
     pub(super) async fn follow_table(&self, env: &Environment) -> Infallible {
         let mut connection = None;
         loop {
-            sleep(INTERVAL).await;
-            let is_wanted = self.state.lock().may_get_rows();
+            sleep(POLL_INTERVAL).await;
+            let is_wanted = self.state.lock().is_table_worth_reading();
             if !is_wanted || self.read_table(env, &mut connection).await.is_err() {
                 connection = None;
             }
@@ -53,16 +53,19 @@ impl AppBank {
 
     async fn read_table(&self, env: &Environment, connection: &mut Option<PgConnection>) -> Result<(), ActionError> {
         // An older reading that came after a newer one would look like lost rows.
-        let _reading = self.reading.lock().await;
-        let silent =
+        let _read_guard = self.table_read_lock.lock().await;
+        let timeout_error =
             |_| ActionError::Inconclusive("Postgres did not answer when the lab read aegis.payments.".to_owned());
-        let rows = timeout(READ_LIMIT, select(env, connection)).await.map_err(silent)?.map_err(ActionError::lab)?;
+        let rows = timeout(READ_TIMEOUT, select_rows(env, connection))
+            .await
+            .map_err(timeout_error)?
+            .map_err(ActionError::lab)?;
         self.state.lock().settle_rows(rows);
         Ok(())
     }
 }
 
-async fn select(env: &Environment, connection: &mut Option<PgConnection>) -> Result<Vec<PaymentRow>, sqlx::Error> {
+async fn select_rows(env: &Environment, connection: &mut Option<PgConnection>) -> Result<Vec<PaymentRow>, sqlx::Error> {
     let connection = match connection {
         Some(connection) => connection,
         None => connection.insert(env.arena.postgres_options().database(DATABASE).connect().await?),

@@ -17,13 +17,13 @@ use super::now_ms;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A timer of the lab that is this late shows that the machine is too slow.
-const TOO_LATE: Duration = Duration::from_secs(1);
+const MAX_TIMER_LAG: Duration = Duration::from_secs(1);
 
 pub(super) struct LogWatcher {
     recorder: Recorder,
     log: Arc<Log>,
     /// The history up to an event, and that event's number.
-    read: Mutex<(History, u64)>,
+    history_and_seq: Mutex<(History, u64)>,
 }
 
 impl LogWatcher {
@@ -32,11 +32,11 @@ impl LogWatcher {
         let events = log.after(0);
         let history = History::of(events.iter().map(|event| &**event));
         let history = history.ok_or_else(|| ActionError::lab("this is not the run of an application"))?;
-        Ok(LogWatcher { recorder, log, read: Mutex::new((history, events.len() as u64)) })
+        Ok(LogWatcher { recorder, log, history_and_seq: Mutex::new((history, events.len() as u64)) })
     }
 
     pub(super) fn inspect<T>(&self, read: impl FnOnce(&History) -> T) -> T {
-        let mut state = self.read.lock();
+        let mut state = self.history_and_seq.lock();
         let (history, seq) = &mut *state;
         for event in self.log.after(*seq) {
             history.push(&event);
@@ -46,7 +46,7 @@ impl LogWatcher {
     }
 
     /// Calls `find` now and after each new event, until it returns a value. Returns `None` after `limit`.
-    pub(super) async fn until<T>(&self, limit: Duration, find: impl Fn(&History) -> Option<T>) -> Option<T> {
+    pub(super) async fn wait_until<T>(&self, limit: Duration, find: impl Fn(&History) -> Option<T>) -> Option<T> {
         let mut changed = self.log.changed();
         let found = async {
             loop {
@@ -67,20 +67,20 @@ impl LogWatcher {
 
     /// Logs each tick that is due from now on. Returns only if the machine is too slow.
     pub(super) async fn log_due_ticks(&self, profile: &Profile) -> ActionError {
-        let mut newest = ticks::latest(profile, now_ms());
+        let mut newest_tick = ticks::latest(profile, now_ms());
         loop {
             let due = Instant::now() + POLL_INTERVAL;
             sleep(POLL_INTERVAL).await;
-            let late = due.elapsed();
-            if late >= TOO_LATE {
-                let ms = late.as_millis();
+            let lag = due.elapsed();
+            if lag >= MAX_TIMER_LAG {
+                let ms = lag.as_millis();
                 return ActionError::Inconclusive(format!(
                     "The machine was too slow: a timer of the lab was {ms} ms late."
                 ));
             }
             let tick = ticks::latest(profile, now_ms());
-            if profile.is_aligned && tick > newest {
-                newest = tick;
+            if profile.is_aligned && tick > newest_tick {
+                newest_tick = tick;
                 let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms: tick };
                 self.recorder.note(Kind::SlotFired { slot, lock: SCHEDULE.to_owned(), to: Vec::new() });
             }

@@ -15,7 +15,7 @@ use scenario::Scenario;
 use super::{LockFinding, Replays, RunSource};
 
 /// A run with a longer title than this, plus an ellipsis, could not be imported.
-const MAX_TITLE: usize = 199;
+const MAX_TITLE_CHARS: usize = 199;
 
 /// Breaches with the same cause are reported once.
 pub(super) type BreachCause = (Promise, Option<LockOperation>);
@@ -54,10 +54,10 @@ impl FailingRun {
 
     /// Orders the failing runs of one cause from one source. The first is likely to explain it best.
     pub fn rank(&self) -> impl Ord + use<> {
-        let is_late = !self.breach.is_conclusive();
+        let is_inconclusive = !self.breach.is_conclusive();
         match &self.run_script {
-            RunScript::Strike(scripted_run) => (is_late, Some(scripted_run.rank(&self.breach)), 0),
-            RunScript::Histories(histories) => (is_late, None, histories.iter().map(Vec::len).sum::<usize>()),
+            RunScript::Strike(scripted_run) => (is_inconclusive, Some(scripted_run.rank(&self.breach)), 0),
+            RunScript::Histories(histories) => (is_inconclusive, None, histories.iter().map(Vec::len).sum::<usize>()),
         }
     }
 
@@ -69,9 +69,9 @@ impl FailingRun {
         let promise = breach.symptom.promise();
         let sentence = run_script.sentence(&breach, &transcript);
         scenario.name = format!("{}-{}", promise.name(), breach.operation.name());
-        scenario.title = shortened(sentence.replace('`', "").trim_end_matches('.'), MAX_TITLE);
+        scenario.title = shortened(sentence.replace('`', "").trim_end_matches('.'), MAX_TITLE_CHARS);
         scenario.expect.promises = vec![promise];
-        let events = labelled(events, &scenario);
+        let events = with_scenario_heading(events, &scenario);
         let breaches = judge::breaches(&transcript);
         let is_broken =
             |other| breaches.iter().any(|breach| breach.is_conclusive() && breach.symptom.promise() == other);
@@ -92,7 +92,7 @@ impl FailingRun {
 }
 
 /// The page takes its heading from the log, which began before anybody knew what it would show.
-pub(super) fn labelled(mut events: Vec<Arc<Event>>, scenario: &Scenario) -> Vec<Arc<Event>> {
+pub(super) fn with_scenario_heading(mut events: Vec<Arc<Event>>, scenario: &Scenario) -> Vec<Arc<Event>> {
     if let Some(Kind::Began { name, title, script, .. }) =
         events.first_mut().map(|first| &mut Arc::make_mut(first).kind)
     {

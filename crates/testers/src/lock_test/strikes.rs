@@ -68,7 +68,7 @@ async fn play_with_retries(
         let mut playing = stream::iter(pending).map(play_one).buffer_unordered(runs_at_once);
         while let Some((index, played)) = playing.next().await {
             if played.outcome != RunOutcome::Interrupted {
-                tester.count(&played.transcript);
+                tester.add_to_totals(&played.transcript);
                 outcomes[index] = conclusive_transcript(&runs[index], played);
                 finished += 1;
                 tester.report(progress(finished, known));

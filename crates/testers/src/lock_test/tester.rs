@@ -18,15 +18,13 @@ use scenario::Scenario;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use super::failing_run::{BreachCause, FailingRun, RunScript, labelled};
+use super::failing_run::{BreachCause, FailingRun, RunScript, with_scenario_heading};
 use super::{LockTestPhase, LockTestProgress, LockTestResults, Options, RunSource, WarningRun};
 
 /// How many runs are played at once for each core. A run mostly sleeps.
 const RUNS_PER_CORE: usize = 10;
-/// How many of the runs that show one cause are kept from each source.
-const CANDIDATES: usize = 3;
-/// How many warnings of one kind are kept.
-const WARNINGS: usize = 3;
+const MAX_RUNS_PER_CAUSE_AND_SOURCE: usize = 3;
+const MAX_WARNINGS_PER_KIND: usize = 3;
 
 pub(super) struct Tester<'a> {
     pub lab: &'a Lab,
@@ -35,11 +33,11 @@ pub(super) struct Tester<'a> {
     pub cancel: &'a CancellationToken,
     pub jobs: usize,
     /// Starting a run takes the CPU, so only a few start at once. Otherwise they would delay those under way.
-    pub starts: Semaphore,
-    running: Semaphore,
+    pub start_permits: Semaphore,
+    run_permits: Semaphore,
     progress: &'a (dyn Fn(LockTestProgress) + Sync),
     /// The latest progress that was reported.
-    shown: Mutex<LockTestProgress>,
+    last_progress: Mutex<LockTestProgress>,
     pub results: Mutex<LockTestResults>,
     /// The runs that have shown each cause, the most telling first.
     pub failing_runs: Mutex<BTreeMap<BreachCause, Vec<FailingRun>>>,
@@ -67,23 +65,23 @@ impl<'a> Tester<'a> {
             options,
             cancel,
             jobs,
-            starts: Semaphore::new(cores),
-            running: Semaphore::new(jobs),
+            start_permits: Semaphore::new(cores),
+            run_permits: Semaphore::new(jobs),
             progress,
-            shown: Mutex::new(LockTestProgress::START),
+            last_progress: Mutex::new(LockTestProgress::START),
             results: Mutex::default(),
             failing_runs: Mutex::default(),
         }
     }
 
     pub fn report(&self, phase: LockTestPhase) {
-        self.show(|progress| progress.phase = phase);
+        self.update_progress(|progress| progress.phase = phase);
     }
 
-    fn show(&self, change: impl FnOnce(&mut LockTestProgress)) {
-        let mut shown = self.shown.lock();
-        change(&mut shown);
-        (self.progress)(shown.clone());
+    fn update_progress(&self, change: impl FnOnce(&mut LockTestProgress)) {
+        let mut last_progress = self.last_progress.lock();
+        change(&mut last_progress);
+        (self.progress)(last_progress.clone());
     }
 
     pub fn scenario(&self, run_script: &RunScript) -> Scenario {
@@ -95,9 +93,9 @@ impl<'a> Tester<'a> {
 
     /// Plays a run on new processes, and judges it.
     pub async fn play(&self, run_script: RunScript) -> PlayedRun {
-        let _permit = self.running.acquire().await;
+        let _permit = self.run_permits.acquire().await;
         let scenario = self.scenario(&run_script);
-        let finished = Box::pin(run_paced(self.lab, &scenario, None, self.cancel, Some(&self.starts))).await;
+        let finished = Box::pin(run_paced(self.lab, &scenario, None, self.cancel, Some(&self.start_permits))).await;
         let transcript = Transcript::of(finished.events.iter().map(Arc::as_ref));
         tracing::debug!(title = scenario.title, outcome = ?finished.outcome, slow = transcript.was_too_slow());
         let failing_run = self.judge(run_script, &transcript, finished.events);
@@ -113,22 +111,27 @@ impl<'a> Tester<'a> {
         let failing_run = FailingRun { breach: judge::first_breach(transcript)?, run_script, events };
         tracing::debug!(source = ?failing_run.source(), breach = ?failing_run.breach, "{}", failing_run.breach.sentence(transcript));
         let mut failing_runs = self.failing_runs.lock();
-        let similar = failing_runs.entry(failing_run.breach.cause()).or_default();
-        if similar.is_empty() {
+        let runs_of_cause = failing_runs.entry(failing_run.breach.cause()).or_default();
+        if runs_of_cause.is_empty() {
             let promise = failing_run.breach.symptom.promise().name();
             let sentence = failing_run.run_script.sentence(&failing_run.breach, transcript);
-            self.show(|progress| progress.breaches.push(format!("{promise}: {sentence}")));
+            self.update_progress(|progress| progress.breaches.push(format!("{promise}: {sentence}")));
         }
-        similar.push(failing_run.clone());
-        let preferred = self.options.only.unwrap_or(RunSource::Strike);
-        similar.sort_by_cached_key(|other| (other.source() != preferred, other.rank()));
-        let mut of_source = (0..similar.len()).filter(|index| similar[*index].source() == failing_run.source());
-        if let Some(surplus) = of_source.nth(CANDIDATES) {
-            // The only proof must stay.
-            let is_first_proof = similar.iter().position(|other| other.breach.is_proved()) == Some(surplus);
-            similar.remove(surplus - usize::from(is_first_proof));
-        }
+        self.keep_best_runs(runs_of_cause, &failing_run);
         Some(failing_run)
+    }
+
+    /// Adds `failing_run` to the runs of its cause, and drops a run if there are now too many from its source.
+    fn keep_best_runs(&self, runs: &mut Vec<FailingRun>, failing_run: &FailingRun) {
+        runs.push(failing_run.clone());
+        let preferred = self.options.only.unwrap_or(RunSource::Strike);
+        runs.sort_by_cached_key(|other| (other.source() != preferred, other.rank()));
+        let mut same_source = (0..runs.len()).filter(|index| runs[*index].source() == failing_run.source());
+        if let Some(surplus) = same_source.nth(MAX_RUNS_PER_CAUSE_AND_SOURCE) {
+            // The only proof must stay.
+            let is_first_proof = runs.iter().position(|other| other.breach.is_proved()) == Some(surplus);
+            runs.remove(if is_first_proof { surplus - 1 } else { surplus });
+        }
     }
 
     fn keep_warnings(&self, run_script: &RunScript, transcript: &Transcript, events: &[Arc<Event>]) {
@@ -136,16 +139,16 @@ impl<'a> Tester<'a> {
             let kept = &mut self.results.lock().warnings;
             let is_new = kept.iter().all(|old| old.warning.topic != warning.topic);
             let similar = kept.iter().filter(|old| discriminant(&old.warning.topic) == discriminant(&warning.topic));
-            if is_new && similar.count() < WARNINGS {
+            if is_new && similar.count() < MAX_WARNINGS_PER_KIND {
                 let scenario = self.scenario(run_script);
-                let events = labelled(events.to_vec(), &scenario);
+                let events = with_scenario_heading(events.to_vec(), &scenario);
                 kept.push(WarningRun { warning, scenario, events });
             }
         }
     }
 
     /// Adds a run to what the report says was tried.
-    pub fn count(&self, transcript: &Transcript) {
+    pub fn add_to_totals(&self, transcript: &Transcript) {
         let mut results = self.results.lock();
         results.calls += transcript.call_count();
         results.names = results.names.max(history::name_count(transcript));

@@ -107,13 +107,13 @@ impl Cell {
     /// The scenario that measures this cell. `None`: the fault cannot happen to the strategy.
     pub fn trial(&self) -> Result<Option<MatrixTrial>, CellError> {
         let name = self.fault.name;
-        let script = |why| CellError::Script { script: name.to_owned(), strategy: self.strategy.clone(), why };
-        let (info, _) = strategy::find(&self.strategy).map_err(|error| script(error.to_string()))?;
+        let script_error = |why| CellError::Script { script: name.to_owned(), strategy: self.strategy.clone(), why };
+        let (info, _) = strategy::find(&self.strategy).map_err(|error| script_error(error.to_string()))?;
         let info = &self.own.as_ref().map_or(*info, |lock| lock.profile.info());
         let lease_only = TimingOptions { lease_ms: self.timing.lease_ms, ..TimingOptions::default() };
-        let of_cell =
-            |read: Result<Scenario, Vec<FileProblem>>, timing: TimingOptions| -> Result<Scenario, CellError> {
-                let mut scenario = read.map_err(|problems| script(FileProblem::render_all(&problems, name)))?;
+        let adapt_to_cell =
+            |parsed: Result<Scenario, Vec<FileProblem>>, timing: TimingOptions| -> Result<Scenario, CellError> {
+                let mut scenario = parsed.map_err(|problems| script_error(FileProblem::render_all(&problems, name)))?;
                 scenario.setup.strategy = self.strategy.clone();
                 scenario.setup.guard = self.guard.into_iter().collect();
                 timing.apply(self.fault.timing_kind, &mut scenario);
@@ -128,7 +128,7 @@ impl Cell {
             }
             None => self.fault.scripts(info, self.strategy.variant.as_deref()),
         };
-        let mut scenarios = scripts.into_iter().map(|read| of_cell(read, self.timing));
+        let mut scenarios = scripts.into_iter().map(|parsed| adapt_to_cell(parsed, self.timing));
         let Some(scenario) = scenarios.next().transpose()? else { return Ok(None) };
         // A built-in strategy may keep B out because it remembers the slot. An own lock is not told the slot.
         let asks_again = self.retry || self.fault.incident.is_none();
@@ -144,7 +144,7 @@ impl Cell {
             tag: self.tag(),
             disconnected: self.fault.disconnected,
             has_own_limit: faults::has_own_limit(info),
-            longer: self.fault.longer_script(info).map(|read| of_cell(read, lease_only)).transpose()?,
+            longer: self.fault.longer_script(info).map(|parsed| adapt_to_cell(parsed, lease_only)).transpose()?,
             own: self.own.clone(),
         }))
     }

@@ -136,13 +136,13 @@ impl MatrixFault {
         let Some(usual) = self.usual_script(location) else { return Vec::new() };
         let usual = self.with_delayed_restart.as_ref().filter(|_| delays_restarts(info, variant)).unwrap_or(usual);
         let texts = super::own::scripts(self.name, info).unwrap_or(std::slice::from_ref(usual));
-        texts.iter().map(|text| read(text, location)).collect()
+        texts.iter().map(|text| parse_script(text, location)).collect()
     }
 
     /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
     /// held before it times out. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
     pub fn longer_script(&self, info: &StrategyInfo) -> Option<Result<Scenario, Vec<FileProblem>>> {
-        self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
+        self.longer.filter(|_| has_own_limit(info)).map(|text| parse_script(text, LockLocation::of(info)))
     }
 }
 
@@ -151,7 +151,7 @@ fn delays_restarts(info: &StrategyInfo, variant: Option<&str>) -> bool {
     domain::setup::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
 }
 
-fn read(text: &str, location: LockLocation) -> Result<Scenario, Vec<FileProblem>> {
+fn parse_script(text: &str, location: LockLocation) -> Result<Scenario, Vec<FileProblem>> {
     Scenario::parse(&text.replace("@lock", location.endpoint()))
 }
 

@@ -48,12 +48,13 @@ struct HitsReader {
     /// Whether the current strategy uses a lock.
     has_lock: bool,
     /// The action of the scenario step that is in progress.
-    current: Option<Action>,
+    current_action: Option<Action>,
     attempts: BTreeMap<AttemptId, Attempt>,
-    /// Lock holders that the current step is about to pause or kill. Each is moved to `stopped` when its fault begins.
-    targets: Vec<AttemptId>,
+    /// Lock holders that the current step is about to pause or kill. Each is moved to `stopped_holders` when its fault
+    /// begins.
+    targeted_holders: Vec<AttemptId>,
     /// Holders that were paused or killed, with the time at which their process had certainly stopped.
-    stopped: Vec<(AttemptId, u64)>,
+    stopped_holders: Vec<(AttemptId, u64)>,
 }
 
 impl HitsReader {
@@ -65,23 +66,25 @@ impl HitsReader {
             }
             Kind::StepBegan { action, .. } => {
                 self.record_fault(action);
-                self.current = Some(action.clone());
+                self.current_action = Some(action.clone());
             }
-            Kind::StepEnded { problem, .. } => match self.current.take() {
+            Kind::StepEnded { problem, .. } => match self.current_action.take() {
                 Some(Action::Role(_)) => self.hits.no_target = problem.as_ref().map(|problem| problem.text.clone()),
-                Some(Action::Advance(Advance { replica, until: Some(until), .. })) => self.advanced(&replica, &until),
+                Some(Action::Advance(Advance { replica, until: Some(until), .. })) => {
+                    self.record_locked_out(&replica, &until)
+                }
                 _ => {}
             },
             Kind::FaultBegan { what: Fault::Pause { process } | Fault::Kill { process }, .. } => {
                 let ProcessName::Replica(name) = process else { return };
                 let until_us = event.until_us.unwrap_or(event.at_us);
-                let targets = self.targets.extract_if(.., |attempt| attempt.replica == *name);
-                self.stopped.extend(targets.map(|attempt| (attempt, until_us)));
+                let targeted_holders = self.targeted_holders.extract_if(.., |attempt| attempt.replica == *name);
+                self.stopped_holders.extend(targeted_holders.map(|attempt| (attempt, until_us)));
             }
             Kind::Left { attempt, .. } => {
                 let until_us =
-                    self.stopped.iter().find(|(stopped, _)| stopped == attempt).map(|(_, until_us)| *until_us);
-                if self.targets.contains(attempt) || until_us.is_some_and(|until_us| event.at_us <= until_us) {
+                    self.stopped_holders.iter().find(|(holder, _)| holder == attempt).map(|(_, until_us)| *until_us);
+                if self.targeted_holders.contains(attempt) || until_us.is_some_and(|until_us| event.at_us <= until_us) {
                     let replica = &attempt.replica;
                     let text = format!("{replica} released the lock just before the fault took effect");
                     self.hits.too_late.get_or_insert(text);
@@ -108,16 +111,17 @@ impl HitsReader {
             if !self.hits.faults.contains(&text) {
                 self.hits.faults.push(text);
             }
-            let part = self.roles.active_attempt(name, None).filter(|(_, part)| part.held_us().is_some());
+            let attempt_state =
+                self.roles.active_attempt(name, None).filter(|(_, attempt_state)| attempt_state.held_us().is_some());
             if matches!(action, Action::Pause(_) | Action::Kill(_)) {
-                self.targets.extend(part.map(|(attempt, _)| attempt.clone()));
+                self.targeted_holders.extend(attempt_state.map(|(attempt, _)| attempt.clone()));
             }
         }
     }
 
     /// Records in `locked_out` the replicas that the scenario tried to advance into the critical section, but that did
     /// not get the lock.
-    fn advanced(&mut self, names: &[String], until: &Gate) {
+    fn record_locked_out(&mut self, names: &[String], until: &Gate) {
         if !matches!(until, Gate::Enter | Gate::Effect | Gate::Leave) {
             return;
         }

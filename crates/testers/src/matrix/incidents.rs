@@ -21,20 +21,20 @@ pub struct ExpectedOutcome {
     retry: Option<bool>,
     /// The outcome if the bank checks nothing.
     outcome: TickOutcome,
-    /// The checks that change it.
-    #[serde(default)]
-    with: BTreeMap<Guard, TickOutcome>,
+    /// The outcome with each guard that changes it.
+    #[serde(default, rename = "with")]
+    outcome_by_guard: BTreeMap<Guard, TickOutcome>,
     /// What the lock does, in words that hold whatever the bank checks.
     pub why: String,
 }
 
 impl ExpectedOutcome {
     pub fn outcome(&self, guard: Option<Guard>) -> TickOutcome {
-        guard.and_then(|guard| self.with.get(&guard).copied()).unwrap_or(self.outcome)
+        guard.and_then(|guard| self.outcome_by_guard.get(&guard).copied()).unwrap_or(self.outcome)
     }
 
     fn is_for(&self, strategy: &str, retry: bool) -> bool {
-        self.locks.iter().any(|lock| lock == strategy) && self.retry.is_none_or(|own| own == retry)
+        self.locks.iter().any(|lock| lock == strategy) && self.retry.is_none_or(|entry_retry| entry_retry == retry)
     }
 }
 

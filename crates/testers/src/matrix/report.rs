@@ -83,8 +83,8 @@ impl Matrix {
     }
 
     fn link_to(&self, measured: &MeasuredCell) -> Option<String> {
-        let (before, after) = self.link.as_ref().filter(|_| measured.coverage != Coverage::NotApplicable)?;
-        Some(format!("{before}{}{after}", measured.cell.file_stem()))
+        let (prefix, suffix) = self.link.as_ref().filter(|_| measured.coverage != Coverage::NotApplicable)?;
+        Some(format!("{prefix}{}{suffix}", measured.cell.file_stem()))
     }
 
     fn write_own_lock(&self, out: &mut String, strategy: &StrategyName) -> fmt::Result {
@@ -144,17 +144,23 @@ impl Matrix {
         }
         for measured in &self.cells {
             let cell = &measured.cell;
-            let at = format!("{}, {}, bank’s check `{}`", cell.fault.title, cell.strategy, guard_name(cell.guard));
+            let cell_label =
+                format!("{}, {}, bank’s check `{}`", cell.fault.title, cell.strategy, guard_name(cell.guard));
             if self.misses_requirement(measured) {
-                writeln!(out, "- **{at}**: {}", shortfall(measured))?;
-            } else if let (true, Some(expected)) = (measured.differs(), cell.expected()) {
-                let wanted = wanted(expected, cell.guard);
-                writeln!(out, "- **{at}**: {}, expected {wanted} ({})", describe(measured), expected.why())?;
+                writeln!(out, "- **{cell_label}**: {}", shortfall(measured))?;
+            } else if measured.differs()
+                && let Some(expected) = cell.expected()
+            {
+                let wanted = describe_expectation(expected, cell.guard);
+                writeln!(out, "- **{cell_label}**: {}, expected {wanted} ({})", describe(measured), expected.why())?;
             } else if measured.outdated {
-                writeln!(out, "- {at}: this result is outdated, because the fault script has changed. Run it again")?;
+                writeln!(
+                    out,
+                    "- {cell_label}: this result is outdated, because the fault script has changed. Run it again"
+                )?;
             } else if measured.coverage == Coverage::Inconclusive {
                 let why = measured.why.as_deref().unwrap_or(UNKNOWN_ORDER);
-                writeln!(out, "- {at}: inconclusive: {why}")?;
+                writeln!(out, "- {cell_label}: inconclusive: {why}")?;
             }
         }
         Ok(())
@@ -167,7 +173,7 @@ impl Matrix {
             let cells: Vec<_> = self.strategies.iter().map(|name| self.cell(fault, name, guard)).collect();
             if cells.iter().any(Option::is_some) {
                 let mut row = vec![fault.title.to_owned()];
-                row.extend(cells.into_iter().map(|cell| cell.map_or(String::new(), short)));
+                row.extend(cells.into_iter().map(|cell| cell.map_or(String::new(), table_cell_text)));
                 rows.push(row);
             }
         }
@@ -217,7 +223,7 @@ fn cell_json(measured: &MeasuredCell) -> Value {
 }
 
 /// The text of a cell in a table. Marks unexpected and outdated results.
-fn short(measured: &MeasuredCell) -> String {
+fn table_cell_text(measured: &MeasuredCell) -> String {
     let mark = match (measured.outdated, measured.differs()) {
         (true, _) => "outdated: ",
         (false, true) => "≠ ",
@@ -233,7 +239,7 @@ pub fn notes_of(summary: Option<&Summary>) -> Vec<TickNote> {
 
 /// A cell's outcome with its notes, its limit and its takeover time, or why it has no outcome.
 pub fn describe(measured: &MeasuredCell) -> String {
-    let mut parts = vec![measured.summary().map_or_else(|| without_outcome(measured).to_owned(), Summary::to_string)];
+    let mut parts = vec![measured.summary().map_or_else(|| no_outcome_label(measured).to_owned(), Summary::to_string)];
     parts.extend(measured.limit().map(|limit| limit.to_string()));
     match (&measured.figures, measured.coverage) {
         (Some(figures), Coverage::NotCovered) if !figures.adapter_failures.is_empty() => {
@@ -248,7 +254,7 @@ pub fn describe(measured: &MeasuredCell) -> String {
     parts.join(", ")
 }
 
-fn without_outcome(measured: &MeasuredCell) -> &'static str {
+fn no_outcome_label(measured: &MeasuredCell) -> &'static str {
     match measured.coverage {
         Coverage::NotApplicable if measured.why.is_some() && measured.cell.strategy.own().is_some() => "not tested",
         Coverage::NotApplicable | Coverage::Inconclusive => measured.coverage.name(),
@@ -269,7 +275,7 @@ pub fn shortfall(measured: &MeasuredCell) -> String {
     format!("required, but {}{reason}", describe(measured))
 }
 
-fn wanted(expected: Expectation, guard: Option<Guard>) -> String {
+fn describe_expectation(expected: Expectation, guard: Option<Guard>) -> String {
     match expected {
         Expectation::Outcome(expected) => expected.outcome(guard).to_string(),
         Expectation::Coverage(expected) => match (expected.with_guard(guard), expected.limit(guard)) {
@@ -285,7 +291,7 @@ pub fn tally<'a>(cells: impl Iterator<Item = &'a MeasuredCell>) -> String {
     let mut counts: BTreeMap<Result<TickOutcome, &str>, usize> = BTreeMap::new();
     for measured in cells {
         let outcome = measured.summary().map(|summary| summary.outcome);
-        *counts.entry(outcome.ok_or(without_outcome(measured))).or_default() += 1;
+        *counts.entry(outcome.ok_or(no_outcome_label(measured))).or_default() += 1;
     }
     let parts = counts.into_iter().map(|(result, count)| match result {
         Ok(outcome) => format!("{count} {outcome}"),

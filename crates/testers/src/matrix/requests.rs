@@ -13,21 +13,21 @@ use domain::strategy::own;
 use scenario::{Scenario, Step};
 
 /// The most requests of one call at which the matrix strikes.
-pub(super) const MAX_REQUESTS: u64 = 20;
-const LIMIT_MS: u64 = 35_000;
+pub(super) const MAX_STRUCK_REQUESTS: u64 = 20;
+const FINISH_TIMEOUT_MS: u64 = 35_000;
 
 fn is_numbered_hold(step: &Step) -> bool {
     matches!(step.action, Action::Hold { nth: Some(_), .. })
 }
 
-pub(super) fn strikes_at_each(scenario: &Scenario) -> bool {
+pub(super) fn strikes_at_each_request(scenario: &Scenario) -> bool {
     scenario.steps.iter().any(is_numbered_hold)
 }
 
 /// The script up to its fault, followed by the undisturbed rest of A's attempt.
 pub(super) fn baseline_scenario(scenario: &Scenario) -> Scenario {
     let mut steps: Vec<Step> = scenario.steps.iter().take_while(|step| !is_numbered_hold(step)).cloned().collect();
-    let limit_ms = LIMIT_MS + scenario.setup.of_replica("A").work_ms;
+    let limit_ms = FINISH_TIMEOUT_MS + scenario.setup.of_replica("A").work_ms;
     let finish = Advance { replica: vec!["A".to_owned()], until: Some(Gate::Done), limit_ms };
     steps.push(Step { span: 0..0, action: Action::Advance(finish) });
     Scenario { steps, ..scenario.clone() }
@@ -38,18 +38,21 @@ pub(super) fn count(events: &[Arc<Event>]) -> u64 {
     let mut sorted: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
     sorted.sort_by(|one, other| one.order().cmp(&other.order()));
     let last_step = sorted.iter().rposition(|event| matches!(event.kind, Kind::StepBegan { .. })).unwrap_or(0);
-    let begins = |event: &Event| matches!(&event.kind, Kind::Sent { command, .. } if own::is_session(&command.session));
-    let ends = |event: &Event| matches!(event.kind, Kind::Answered { reply: Reply::Adapter { .. }, .. });
-    let mut requests = BTreeMap::new();
-    for event in sorted[last_step..].iter().skip_while(|event| !begins(event)).take_while(|event| !ends(event)) {
+    let begins_call =
+        |event: &Event| matches!(&event.kind, Kind::Sent { command, .. } if own::is_session(&command.session));
+    let ends_call = |event: &Event| matches!(event.kind, Kind::Answered { reply: Reply::Adapter { .. }, .. });
+    let mut count_by_endpoint = BTreeMap::new();
+    for event in
+        sorted[last_step..].iter().skip_while(|event| !begins_call(event)).take_while(|event| !ends_call(event))
+    {
         if let (Kind::AdapterTraffic { direction: Direction::Request, .. }, Source::Link { replica, endpoint }) =
             (&event.kind, &event.source)
             && replica == "A"
         {
-            *requests.entry(*endpoint).or_insert(0) += 1;
+            *count_by_endpoint.entry(*endpoint).or_insert(0) += 1;
         }
     }
-    requests.into_values().max().unwrap_or(0)
+    count_by_endpoint.into_values().max().unwrap_or(0)
 }
 
 /// Whether A's call ended before the request at which the fault was to strike. A library that connects in the
@@ -61,7 +64,7 @@ pub(super) fn call_was_shorter(events: &[Arc<Event>]) -> bool {
 }
 
 /// The script with its fault at request `number`, counted from 1.
-pub(super) fn striking_at(scenario: &Scenario, number: u64) -> Scenario {
+pub(super) fn with_fault_at_request(scenario: &Scenario, number: u64) -> Scenario {
     let mut scenario = scenario.clone();
     for step in &mut scenario.steps {
         if let Action::Hold { nth: Some(nth), .. } = &mut step.action {

@@ -144,11 +144,11 @@ impl MatrixTrial {
         if result.coverage != Coverage::Covered || !self.has_own_limit {
             return Ok(result);
         }
-        let Some(longer) = &self.longer else {
+        let Some(longer_scenario) = &self.longer else {
             result.figures.limit = limit::taken_over_after(&result.figures, result.scenario.setup.lease_ms);
             return Ok(result);
         };
-        let longer = self.run_with_retry(longer, &self.preconditions, lab, cancel).await?;
+        let longer = self.run_with_retry(longer_scenario, &self.preconditions, lab, cancel).await?;
         match longer.coverage {
             Coverage::NotCovered => {
                 let leases = limit::held_for(&longer.events, longer.scenario.setup.lease_ms);
@@ -174,7 +174,7 @@ impl MatrixTrial {
         lab: &Lab,
         cancel: &CancellationToken,
     ) -> Result<TrialResult, CellError> {
-        if !requests::strikes_at_each(scenario) {
+        if !requests::strikes_at_each_request(scenario) {
             return self.run_with_retry(scenario, &self.preconditions, lab, cancel).await;
         }
         let baseline = self.run_with_retry(&requests::baseline_scenario(scenario), &[], lab, cancel).await?;
@@ -182,10 +182,10 @@ impl MatrixTrial {
             return Ok(baseline);
         }
         let count = requests::count(&baseline.events);
-        let mut result = if count > requests::MAX_REQUESTS {
+        let mut result = if count > requests::MAX_STRUCK_REQUESTS {
             let why = format!(
                 "one call sends {count} store requests, and the lab strikes at the first {} only",
-                requests::MAX_REQUESTS
+                requests::MAX_STRUCK_REQUESTS
             );
             TrialResult { coverage: Coverage::Inconclusive, why: Some(why), ..baseline }
         } else {
@@ -199,9 +199,9 @@ impl MatrixTrial {
             .copied()
             .filter(|precondition| *precondition == Precondition::NoLeaseExpired)
             .collect();
-        for number in 1..=count.min(requests::MAX_REQUESTS) {
-            let struck = requests::striking_at(scenario, number);
-            let struck = self.run_with_retry(&struck, &preconditions, lab, cancel).await?;
+        for number in 1..=count.min(requests::MAX_STRUCK_REQUESTS) {
+            let struck_scenario = requests::with_fault_at_request(scenario, number);
+            let struck = self.run_with_retry(&struck_scenario, &preconditions, lab, cancel).await?;
             if number > 1 && struck.coverage == Coverage::Inconclusive && requests::call_was_shorter(&struck.events) {
                 break;
             }
@@ -250,7 +250,7 @@ impl MatrixTrial {
                 (Coverage::Inconclusive, Some(why.to_owned()))
             }
             RunOutcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
-            RunOutcome::Held | RunOutcome::Failed => self.judged(&finished, &figures, preconditions),
+            RunOutcome::Held | RunOutcome::Failed => self.judge_finished_run(&finished, &figures, preconditions),
             RunOutcome::Inconclusive(why) => (Coverage::Inconclusive, Some(why)),
             RunOutcome::NotApplicable(why) => (Coverage::NotApplicable, Some(why)),
             RunOutcome::BadScenario(why) => return Err(CellError::Script { script, strategy, why }),
@@ -272,7 +272,7 @@ impl MatrixTrial {
     }
 
     /// The result of a run that reached its end, or why it proves nothing.
-    fn judged(
+    fn judge_finished_run(
         &self,
         finished: &Finished,
         figures: &Figures,
@@ -286,10 +286,10 @@ impl MatrixTrial {
             _ => Expiry::AfterMs(setup.lease_ms),
         };
         let facts = PreconditionFacts::of(&finished.events, expiry);
-        let unmet = || {
+        let unmet_precondition = || {
             preconditions.iter().find_map(|precondition| facts.why_unmet(*precondition, coverage == Coverage::Covered))
         };
-        match machine::too_busy(&finished.events, figures, self.disconnected).or_else(unmet) {
+        match machine::too_busy(&finished.events, figures, self.disconnected).or_else(unmet_precondition) {
             Some(why) => (Coverage::Inconclusive, Some(why)),
             None => (coverage, None),
         }

@@ -21,19 +21,21 @@ use super::keys::IdempotencyKeys;
 pub(super) use rows::PaymentRow;
 
 /// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
-const MAX_CALLS: usize = 1000;
+const MAX_CALLS_PER_ITEM: usize = 1000;
 /// The same for all items together. This bounds the size of a run's log.
 pub(super) const MAX_CALLS_OF_RUN: usize = 10_000;
 
 /// A job that makes no further call for this many periods has given up, as after an error in its own code.
-const SILENT_PERIODS: i64 = 2;
+const MAX_SILENT_PERIODS: i64 = 2;
 
-/// Where a job is held: before its work, when it asks for its effect, or before it learns that the effect is done.
+/// Where the bank can hold a job, by keeping back its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HoldPoint {
-    Begin,
-    Payment,
-    Effect,
+    BeforeWork,
+    /// The job has asked for its payment, but the bank has not made it yet.
+    BeforePayment,
+    /// The bank has handled the payment, but the job has not learnt that yet.
+    AfterPayment,
 }
 
 /// A job whose answer the bank keeps back until this is dropped.
@@ -41,14 +43,14 @@ pub(super) struct HeldJob {
     pub replica: String,
     pub job: usize,
     pub tick: i64,
-    fails: oneshot::Sender<()>,
+    fail_sender: oneshot::Sender<()>,
 }
 
 impl HeldJob {
     /// Answers the held call with 500.
     pub(super) fn fail(self) {
         // The client may have hung up.
-        _ = self.fails.send(());
+        _ = self.fail_sender.send(());
     }
 }
 
@@ -125,17 +127,17 @@ pub(super) struct BankState {
     recorder: Recorder,
     profile: Profile,
     /// Without alignment, each item has ticks of its own.
-    ticks: BTreeMap<Option<String>, TickAssigner>,
+    tick_assigners: BTreeMap<Option<String>, TickAssigner>,
     /// The incarnation of each replica that is alive.
-    alive: BTreeMap<String, u32>,
-    ready: BTreeSet<String>,
+    live_incarnations: BTreeMap<String, u32>,
+    ready_replicas: BTreeSet<String>,
     jobs: Vec<TrackedJob>,
-    attempts: u32,
+    attempt_count: u32,
     /// The number of calls of each schedule.
-    calls: BTreeMap<String, usize>,
+    call_counts: BTreeMap<String, usize>,
     /// The rows of the last reading, by their id. `None` until the table has had one.
     rows: Option<BTreeMap<String, (AttemptId, Slot)>>,
-    effects: BTreeMap<Slot, u32>,
+    payment_counts: BTreeMap<Slot, u32>,
     keys: IdempotencyKeys,
     breakpoint: Option<Breakpoint>,
     /// Whether a strike has ended, and the next has not begun.
@@ -148,14 +150,14 @@ impl BankState {
         BankState {
             recorder,
             profile,
-            ticks: BTreeMap::new(),
-            alive: BTreeMap::new(),
-            ready: BTreeSet::new(),
+            tick_assigners: BTreeMap::new(),
+            live_incarnations: BTreeMap::new(),
+            ready_replicas: BTreeSet::new(),
             jobs: Vec::new(),
-            attempts: 0,
-            calls: BTreeMap::new(),
+            attempt_count: 0,
+            call_counts: BTreeMap::new(),
             rows: None,
-            effects: BTreeMap::new(),
+            payment_counts: BTreeMap::new(),
             keys: IdempotencyKeys::default(),
             breakpoint: None,
             is_recovering: false,
@@ -164,20 +166,20 @@ impl BankState {
     }
 
     pub(super) fn register_replica(&mut self, replica: &str, incarnation: u32) {
-        self.alive.insert(replica.to_owned(), incarnation);
+        self.live_incarnations.insert(replica.to_owned(), incarnation);
     }
 
     /// Ends a replica's jobs without an event, and refuses its calls until it is registered again.
     pub(super) fn remove_replica(&mut self, replica: &str) {
-        self.alive.remove(replica);
-        self.ready.remove(replica);
+        self.live_incarnations.remove(replica);
+        self.ready_replicas.remove(replica);
         self.jobs.iter_mut().filter(|job| job.attempt.replica == replica).for_each(|job| job.state = JobState::Dropped);
     }
 
     /// Logs that a replica is up, unless that is known.
-    pub(super) fn ready(&mut self, replica: &str) -> Result<u32, CallError> {
-        let incarnation = *self.alive.get(replica).ok_or(CallError::Over)?;
-        if self.ready.insert(replica.to_owned()) {
+    pub(super) fn mark_ready(&mut self, replica: &str) -> Result<u32, CallError> {
+        let incarnation = *self.live_incarnations.get(replica).ok_or(CallError::Over)?;
+        if self.ready_replicas.insert(replica.to_owned()) {
             self.recorder.record(
                 now_us(),
                 None,
@@ -188,35 +190,35 @@ impl BankState {
         Ok(incarnation)
     }
 
-    /// Begins a job, and returns its number.
+    /// Begins a job, and returns its index.
     pub(super) fn begin(&mut self, replica: &str, call: CallParameters, now_ms: i64) -> Result<usize, CallError> {
-        let incarnation = self.ready(replica)?;
+        let incarnation = self.mark_ready(replica)?;
         let schedule = schedule_of(call.item.as_deref())?;
         self.count_call(&schedule)?;
         let profile = self.profile;
         let newest_may_be_late = self.follows_only_first_jobs(&schedule, replica, incarnation);
-        let ticks =
-            self.ticks.entry(call.item.filter(|_| !profile.is_aligned)).or_insert_with(|| TickAssigner::new(profile));
+        let assigner_key = call.item.filter(|_| !profile.is_aligned);
+        let ticks = self.tick_assigners.entry(assigner_key).or_insert_with(|| TickAssigner::new(profile));
         ticks.newest_may_be_late = newest_may_be_late;
         let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
         let text = engine::text::shortened(&call.slot.unwrap_or_default(), 60);
         let (fire_ms, naming) = assigned.map_err(|error| CallError::Slot { text, error })?;
-        self.attempts += 1;
+        self.attempt_count += 1;
         let job = TrackedJob {
             began_ms: now_ms,
             silent_since_ms: None,
             is_redirected: false,
-            attempt: AttemptId { replica: replica.to_owned(), incarnation, n: self.attempts },
+            attempt: AttemptId { replica: replica.to_owned(), incarnation, n: self.attempt_count },
             slot: Slot { schedule, fire_ms },
             naming,
             idempotency_key: call.idempotency_key,
             answer: None,
             state: JobState::Running,
         };
-        let number = self.jobs.len();
+        let job_index = self.jobs.len();
         self.jobs.push(job);
-        self.log_begin(number);
-        Ok(number)
+        self.log_begin(job_index);
+        Ok(job_index)
     }
 
     /// Whether each job of this schedule so far was the first of its process, and the last one has come to its end. The
@@ -233,11 +235,11 @@ impl BankState {
         has_ended && (incarnation == 1 || processes.contains(&(replica, incarnation)))
     }
 
-    fn log_begin(&mut self, number: usize) {
-        let job = &self.jobs[number];
+    fn log_begin(&mut self, job_index: usize) {
+        let job = &self.jobs[job_index];
         let id = || job.attempt.clone();
         let lock = || job.slot.schedule.clone();
-        let note = job.called(job.idempotency_key.as_ref().map(|key| self.keys.number(key)));
+        let note = job.called_note(job.idempotency_key.as_ref().map(|key| self.keys.id_of(key)));
         self.log(job, Kind::SlotDue { attempt: id(), slot: job.slot.clone(), lock: lock(), by_timer: true });
         self.log(job, Kind::Application { note });
         self.log(job, Kind::Entered { attempt: id(), lock: lock(), epoch: None });
@@ -245,35 +247,35 @@ impl BankState {
 
     /// How long the replica had worked on other items of the tick when this job began. Items share the time of work, or
     /// many of them would not fit into a period.
-    pub(super) fn worked_ms(&self, number: usize) -> i64 {
-        let job = &self.jobs[number];
-        let mut own = self.jobs[..number].iter().filter(|other| other.attempt.replica == job.attempt.replica);
+    pub(super) fn worked_ms(&self, job_index: usize) -> i64 {
+        let job = &self.jobs[job_index];
+        let mut own = self.jobs[..job_index].iter().filter(|other| other.attempt.replica == job.attempt.replica);
         let first = own.find(|other| other.slot.fire_ms == job.slot.fire_ms);
         first.filter(|first| first.slot != job.slot).map_or(0, |first| job.began_ms - first.began_ms)
     }
 
     /// A job that asks again after a 500, or after a long silence, makes a new attempt.
-    pub(super) fn resume(&mut self, number: usize) {
-        let Some(job) = self.jobs.get_mut(number).filter(|job| job.state == JobState::Failed) else { return };
-        self.attempts += 1;
-        job.attempt.n = self.attempts;
+    pub(super) fn resume(&mut self, job_index: usize) {
+        let Some(job) = self.jobs.get_mut(job_index).filter(|job| job.state == JobState::Failed) else { return };
+        self.attempt_count += 1;
+        job.attempt.n = self.attempt_count;
         job.answer = None;
         job.silent_since_ms = None;
         job.state = JobState::Running;
-        self.log_begin(number);
+        self.log_begin(job_index);
     }
 
     /// Accepts a job's effect, unless its idempotency key has been paid before.
-    pub(super) fn effect(&mut self, number: usize, call: CallParameters) -> Result<EffectAnswer, CallError> {
-        if self.job(number)?.state == JobState::Ended {
+    pub(super) fn effect(&mut self, job_index: usize, call: CallParameters) -> Result<EffectAnswer, CallError> {
+        if self.job(job_index)?.state == JobState::Ended {
             return Err(CallError::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
         }
-        self.running(number)?;
-        let job = &self.jobs[number];
+        self.running_job(job_index)?;
+        let job = &self.jobs[job_index];
         let attempt = job.attempt.clone();
         let slot = job.slot_of(call.item.as_deref())?;
         if let (Some(key), None) = (&call.idempotency_key, &job.idempotency_key) {
-            let note = job.called(Some(self.keys.number(key)));
+            let note = job.called_note(Some(self.keys.id_of(key)));
             self.log(job, Kind::Application { note });
         }
         let key = call.idempotency_key.or_else(|| job.idempotency_key.clone());
@@ -283,85 +285,88 @@ impl BankState {
             None => "effect".to_owned(),
         };
         let answer = key.map_or(EffectAnswer::Accepted, |key| self.use_key(key, &slot));
-        if self.jobs[number].answer != Some(EffectAnswer::Accepted) {
-            self.jobs[number].answer = Some(answer.clone());
+        if self.jobs[job_index].answer != Some(EffectAnswer::Accepted) {
+            self.jobs[job_index].answer = Some(answer.clone());
         }
         let sink = SinkName::Bank;
         let sent =
             Kind::EffectSent { attempt: attempt.clone(), slot: slot.clone(), sink, epoch: None, within: None, text };
-        self.log(&self.jobs[number], sent);
-        self.settle(sink, attempt, slot, answer.clone());
+        self.log(&self.jobs[job_index], sent);
+        self.record_settlement(sink, attempt, slot, answer.clone());
         Ok(answer)
     }
 
     fn use_key(&mut self, key: String, slot: &Slot) -> EffectAnswer {
         let Err(earlier) = self.keys.pay(&key, slot) else { return EffectAnswer::Accepted };
         if let Some(warning) = earlier.warning() {
-            self.app_problem(AppProblem::KeyReused, warning.to_owned());
+            self.log_app_problem(AppProblem::KeyReused, warning.to_owned());
         }
         EffectAnswer::Rejected(Guard::UniqueSlot)
     }
 
-    fn settle(&mut self, sink: SinkName, attempt: AttemptId, slot: Slot, answer: EffectAnswer) {
-        let effects = self.effects.entry(slot.clone()).or_default();
-        *effects += u32::from(answer == EffectAnswer::Accepted);
+    fn record_settlement(&mut self, sink: SinkName, attempt: AttemptId, slot: Slot, answer: EffectAnswer) {
+        let payment_counts = self.payment_counts.entry(slot.clone()).or_default();
+        *payment_counts += u32::from(answer == EffectAnswer::Accepted);
         let lock = slot.schedule.clone();
-        let settled = Kind::EffectSettled { attempt, lock, slot, epoch: None, answer, nth: *effects };
+        let settled = Kind::EffectSettled { attempt, lock, slot, epoch: None, answer, nth: *payment_counts };
         self.recorder.record(now_us(), None, Source::Sink(sink), settled);
     }
 
     /// Logs an event of a job, unless the job is over.
-    pub(super) fn report(&self, number: usize, kind: impl FnOnce(AttemptId) -> Kind) {
-        if let Ok(job) = self.running(number) {
+    pub(super) fn log_job_event(&self, job_index: usize, kind: impl FnOnce(AttemptId) -> Kind) {
+        if let Ok(job) = self.running_job(job_index) {
             self.log(job, kind(job.attempt.clone()));
         }
     }
 
-    pub(super) fn end(&mut self, number: usize) -> Result<(), CallError> {
-        if self.job(number)?.state == JobState::Failed {
+    pub(super) fn end(&mut self, job_index: usize) -> Result<(), CallError> {
+        if self.job(job_index)?.state == JobState::Failed {
             return Ok(());
         }
-        let (outcome, why) = match self.running(number)?.answer {
+        let (outcome, why) = match self.running_job(job_index)?.answer {
             Some(EffectAnswer::Accepted) => (Outcome::Executed, Why::EffectAccepted),
             Some(_) => (Outcome::Failed, Why::EffectRejected),
             None if self.uses_table() => (Outcome::Executed, Why::Unstated),
             None => (Outcome::Failed, Why::HandlerFailed),
         };
-        self.finish(number, outcome, why.into());
-        self.jobs[number].state = JobState::Ended;
+        self.finish(job_index, outcome, why.into());
+        self.jobs[job_index].state = JobState::Ended;
         Ok(())
     }
 
     /// Ends a job whose client has closed its connection. Returns the replica if the job was still running.
-    pub(super) fn hang_up(&mut self, number: usize) -> Option<String> {
-        let replica = self.running(number).ok()?.attempt.replica.clone();
-        self.finish(number, Outcome::Failed, Why::Cancelled.into());
-        self.jobs[number].state = JobState::Dropped;
+    pub(super) fn hang_up(&mut self, job_index: usize) -> Option<String> {
+        let replica = self.running_job(job_index).ok()?.attempt.replica.clone();
+        self.finish(job_index, Outcome::Failed, Why::Cancelled.into());
+        self.jobs[job_index].state = JobState::Dropped;
         Some(replica)
     }
 
     /// Ends the attempt of a job whose call is answered with 500.
-    pub(super) fn fail(&mut self, number: usize, at: HoldPoint) {
-        if self.is_running(number) {
-            let error =
-                if at == HoldPoint::Effect { BankErrorTiming::AfterPaying } else { BankErrorTiming::BeforePaying };
-            self.report(number, |attempt| Kind::Application { note: Note::BankFailed { attempt, error } });
-            self.finish(number, Outcome::Failed, LoggedWhy::Other(CallError::Failed.to_string()));
-            self.jobs[number].state = JobState::Failed;
+    pub(super) fn fail(&mut self, job_index: usize, at: HoldPoint) {
+        if self.is_running(job_index) {
+            let error = if at == HoldPoint::AfterPayment {
+                BankErrorTiming::AfterPaying
+            } else {
+                BankErrorTiming::BeforePaying
+            };
+            self.log_job_event(job_index, |attempt| Kind::Application { note: Note::BankFailed { attempt, error } });
+            self.finish(job_index, Outcome::Failed, LoggedWhy::Other(CallError::Failed.to_string()));
+            self.jobs[job_index].state = JobState::Failed;
         }
     }
 
     /// Notes that a job has got its answer, and makes the next call when it likes.
-    pub(super) fn await_call(&mut self, number: usize, now_ms: i64) {
-        self.jobs[number].silent_since_ms = Some(now_ms);
+    pub(super) fn expect_next_call(&mut self, job_index: usize, now_ms: i64) {
+        self.jobs[job_index].silent_since_ms = Some(now_ms);
     }
 
-    pub(super) fn redirect(&mut self, number: usize) {
-        self.jobs[number].is_redirected = true;
+    pub(super) fn expect_redirect(&mut self, job_index: usize) {
+        self.jobs[job_index].is_redirected = true;
     }
 
-    pub(super) fn follow_redirect(&mut self, number: usize) {
-        if let Some(job) = self.jobs.get_mut(number) {
+    pub(super) fn follow_redirect(&mut self, job_index: usize) {
+        if let Some(job) = self.jobs.get_mut(job_index) {
             job.is_redirected = false;
             job.silent_since_ms = None;
         }
@@ -384,32 +389,39 @@ impl BankState {
                 job.silent_since_ms.get_or_insert(now_ms);
             }
         }
-        let limit_ms = now_ms - SILENT_PERIODS * self.profile.period_ms();
-        for number in 0..self.jobs.len() {
-            if self.running(number).is_ok_and(|job| job.silent_since_ms.is_some_and(|since_ms| since_ms < limit_ms)) {
-                self.finish(number, Outcome::Failed, LoggedWhy::Other("it made no further call".to_owned()));
-                self.jobs[number].state = JobState::Failed;
+        let limit_ms = now_ms - MAX_SILENT_PERIODS * self.profile.period_ms();
+        for job_index in 0..self.jobs.len() {
+            if self
+                .running_job(job_index)
+                .is_ok_and(|job| job.silent_since_ms.is_some_and(|since_ms| since_ms < limit_ms))
+            {
+                self.finish(job_index, Outcome::Failed, LoggedWhy::Other("it made no further call".to_owned()));
+                self.jobs[job_index].state = JobState::Failed;
             }
         }
     }
 
-    fn finish(&self, number: usize, outcome: Outcome, why: LoggedWhy) {
-        let slot = self.jobs[number].slot.clone();
-        self.report(number, |attempt| Kind::Left { attempt, lock: slot.schedule.clone(), why: why.clone() });
-        self.report(number, |attempt| Kind::Task { attempt, from: TaskState::Running, to: TaskState::Releasing });
-        self.report(number, |attempt| Kind::Finished { attempt, slot, outcome, why });
+    fn finish(&self, job_index: usize, outcome: Outcome, why: LoggedWhy) {
+        let slot = self.jobs[job_index].slot.clone();
+        self.log_job_event(job_index, |attempt| Kind::Left { attempt, lock: slot.schedule.clone(), why: why.clone() });
+        self.log_job_event(job_index, |attempt| Kind::Task {
+            attempt,
+            from: TaskState::Running,
+            to: TaskState::Releasing,
+        });
+        self.log_job_event(job_index, |attempt| Kind::Finished { attempt, slot, outcome, why });
     }
 
-    pub(super) fn is_running(&self, number: usize) -> bool {
-        self.running(number).is_ok()
+    pub(super) fn is_running(&self, job_index: usize) -> bool {
+        self.running_job(job_index).is_ok()
     }
 
-    fn job(&self, number: usize) -> Result<&TrackedJob, CallError> {
-        self.jobs.get(number).ok_or_else(|| CallError::Request("no such job has begun".to_owned()))
+    fn job(&self, job_index: usize) -> Result<&TrackedJob, CallError> {
+        self.jobs.get(job_index).ok_or_else(|| CallError::Request("no such job has begun".to_owned()))
     }
 
-    fn running(&self, number: usize) -> Result<&TrackedJob, CallError> {
-        let job = self.job(number)?;
+    fn running_job(&self, job_index: usize) -> Result<&TrackedJob, CallError> {
+        let job = self.job(job_index)?;
         if job.state == JobState::Running { Ok(job) } else { Err(CallError::Over) }
     }
 
@@ -422,15 +434,15 @@ impl BankState {
 
     /// If this job has reached the breakpoint, holds it and returns what completes when the job may go on. It gets a
     /// value if the call must fail.
-    pub(super) fn hold_at_breakpoint(&mut self, number: usize, at: HoldPoint) -> Option<oneshot::Receiver<()>> {
-        let job = self.running(number).ok()?;
+    pub(super) fn hold_at_breakpoint(&mut self, job_index: usize, at: HoldPoint) -> Option<oneshot::Receiver<()>> {
+        let job = self.running_job(job_index).ok()?;
         let replica = job.attempt.replica.clone();
         let tick = job.slot.fire_ms;
         let breakpoint = self.breakpoint.take_if(|breakpoint| breakpoint.at == at && tick > breakpoint.after_tick)?;
-        self.jobs[number].silent_since_ms = None;
-        let (fails, released) = oneshot::channel();
-        breakpoint.on_hit.send(HeldJob { replica, job: number, tick, fails }).ok()?;
-        self.report(number, |attempt| Kind::GateReached {
+        self.jobs[job_index].silent_since_ms = None;
+        let (fail_sender, released) = oneshot::channel();
+        breakpoint.on_hit.send(HeldJob { replica, job: job_index, tick, fail_sender }).ok()?;
+        self.log_job_event(job_index, |attempt| Kind::GateReached {
             attempt,
             gate: at.gate(),
             text: String::new(),
@@ -440,19 +452,19 @@ impl BankState {
     }
 
     /// Logs the first problem of each kind.
-    pub(super) fn app_problem(&mut self, app_problem: AppProblem, text: String) {
+    pub(super) fn log_app_problem(&mut self, app_problem: AppProblem, text: String) {
         if self.logged_problems.insert(app_problem) {
             self.recorder.note(Kind::Application { note: Note::AppProblem { app_problem, text } });
         }
     }
 
     fn count_call(&mut self, schedule: &str) -> Result<(), CallError> {
-        if self.calls.values().sum::<usize>() >= MAX_CALLS_OF_RUN {
+        if self.call_counts.values().sum::<usize>() >= MAX_CALLS_OF_RUN {
             return Err(CallError::TooMany(MAX_CALLS_OF_RUN));
         }
-        let calls = self.calls.entry(schedule.to_owned()).or_default();
-        *calls += 1;
-        if *calls > MAX_CALLS { Err(CallError::TooMany(MAX_CALLS)) } else { Ok(()) }
+        let call_counts = self.call_counts.entry(schedule.to_owned()).or_default();
+        *call_counts += 1;
+        if *call_counts > MAX_CALLS_PER_ITEM { Err(CallError::TooMany(MAX_CALLS_PER_ITEM)) } else { Ok(()) }
     }
 
     fn log(&self, job: &TrackedJob, kind: Kind) {
@@ -462,7 +474,7 @@ impl BankState {
 }
 
 impl TrackedJob {
-    fn called(&self, key_number: Option<usize>) -> Note {
+    fn called_note(&self, key_number: Option<usize>) -> Note {
         let has_idempotency_key = key_number.is_some();
         Note::Called { attempt: self.attempt.clone(), naming: self.naming, has_idempotency_key, key_number }
     }
@@ -490,8 +502,8 @@ impl HoldPoint {
     /// The gate of the lab's replicas that is at the same place.
     pub(super) fn gate(self) -> Gate {
         match self {
-            HoldPoint::Begin | HoldPoint::Payment => Gate::Effect,
-            HoldPoint::Effect => Gate::Leave,
+            HoldPoint::BeforeWork | HoldPoint::BeforePayment => Gate::Effect,
+            HoldPoint::AfterPayment => Gate::Leave,
         }
     }
 }

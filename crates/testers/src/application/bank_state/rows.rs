@@ -21,34 +21,36 @@ impl BankState {
     }
 
     /// Whether the table is worth reading. It is not if the jobs call `/effect`.
-    pub(in crate::application) fn may_get_rows(&self) -> bool {
-        let mut silent = self.jobs.iter().filter(|job| job.answer.is_none());
-        self.uses_table() || silent.any(|job| job.state == JobState::Ended || self.effects.is_empty())
+    pub(in crate::application) fn is_table_worth_reading(&self) -> bool {
+        let mut jobs_without_effect = self.jobs.iter().filter(|job| job.answer.is_none());
+        self.uses_table()
+            || jobs_without_effect.any(|job| job.state == JobState::Ended || self.payment_counts.is_empty())
     }
 
     /// Whether a job pays by a row, as far as its calls so far tell.
-    pub(in crate::application) fn writes_row(&self, number: usize) -> bool {
-        self.uses_table() && self.running(number).is_ok_and(|job| job.answer.is_none())
+    pub(in crate::application) fn writes_row(&self, job_index: usize) -> bool {
+        self.uses_table() && self.running_job(job_index).is_ok_and(|job| job.answer.is_none())
     }
 
     /// Takes all rows of the table. A new one is a payment, and one that is gone takes its payment back.
     pub(in crate::application) fn settle_rows(&mut self, rows: Vec<PaymentRow>) {
-        let ids: BTreeSet<&String> = rows.iter().map(|row| &row.id).collect();
-        if let Some(known) = &mut self.rows {
-            for (_, (attempt, slot)) in known.extract_if(.., |id, _| !ids.contains(id)) {
-                self.effects.entry(slot.clone()).and_modify(|effects| *effects -= 1);
+        let current_ids: BTreeSet<&String> = rows.iter().map(|row| &row.id).collect();
+        if let Some(known_rows) = &mut self.rows {
+            for (_, (attempt, slot)) in known_rows.extract_if(.., |id, _| !current_ids.contains(id)) {
+                self.payment_counts.entry(slot.clone()).and_modify(|payment_counts| *payment_counts -= 1);
                 self.recorder.note(Kind::Application { note: Note::RowLost { attempt, slot } });
             }
         }
-        if let Err(call_error) = rows.into_iter().try_for_each(|row| self.settle_row(row))
+        let settled = rows.into_iter().try_for_each(|row| self.settle_row(row));
+        if let Err(call_error) = settled
             && let Some(app_problem) = call_error.app_problem()
         {
-            self.app_problem(app_problem, format!("The bank refused a row of aegis.payments: {call_error}."));
+            self.log_app_problem(app_problem, format!("The bank refused a row of aegis.payments: {call_error}."));
         }
     }
 
     fn settle_row(&mut self, row: PaymentRow) -> Result<(), CallError> {
-        if self.rows.as_ref().is_some_and(|known| known.contains_key(&row.id)) {
+        if self.rows.as_ref().is_some_and(|known_rows| known_rows.contains_key(&row.id)) {
             return Ok(());
         }
         let job = self.job(row.job)?;
@@ -56,7 +58,7 @@ impl BankState {
         let slot = job.slot_of(row.item.as_deref())?;
         self.count_call(&slot.schedule)?;
         self.rows.get_or_insert_default().insert(row.id, (attempt.clone(), slot.clone()));
-        self.settle(SinkName::Ledger, attempt, slot, EffectAnswer::Accepted);
+        self.record_settlement(SinkName::Ledger, attempt, slot, EffectAnswer::Accepted);
         Ok(())
     }
 }

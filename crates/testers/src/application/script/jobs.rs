@@ -15,60 +15,65 @@ use crate::application::replicas::downtime;
 /// How long before the next tick a replica is stopped for a late kill, so that it does not begin that tick too.
 const KILL_LEAD_MS: i64 = 300;
 
-fn hold_at(failure: JobFailure) -> HoldPoint {
+fn hold_point_for(failure: JobFailure) -> HoldPoint {
     match failure {
-        JobFailure::KillBeforePaying => HoldPoint::Begin,
-        JobFailure::ErrorBeforePaying => HoldPoint::Payment,
-        JobFailure::KillAfterPaying | JobFailure::ErrorAfterPaying => HoldPoint::Effect,
+        JobFailure::KillBeforePaying => HoldPoint::BeforeWork,
+        JobFailure::ErrorBeforePaying => HoldPoint::BeforePayment,
+        JobFailure::KillAfterPaying | JobFailure::ErrorAfterPaying => HoldPoint::AfterPayment,
     }
 }
 
-fn kills(failure: JobFailure) -> bool {
+fn is_kill(failure: JobFailure) -> bool {
     matches!(failure, JobFailure::KillBeforePaying | JobFailure::KillAfterPaying)
 }
 
 impl FaultScript {
-    pub(super) async fn break_job(&self, failure: JobFailure) -> Result<(), ActionError> {
-        let _permit = self.replicas.reserve_cpu(usize::from(kills(failure))).await;
-        let held = self.strike_job(hold_at(failure), Strike::InJob).await?;
-        self.break_off(held, failure, &[]).await
+    pub(super) async fn fail_job(&self, failure: JobFailure) -> Result<(), ActionError> {
+        let _permit = self.replicas.reserve_cpu(usize::from(is_kill(failure))).await;
+        let held = self.hold_and_strike_job(hold_point_for(failure), Strike::InJob).await?;
+        self.inject_job_failure(held, failure, &[]).await
     }
 
     /// Holds a job until its period is over, and only then breaks it off. If its lease runs out meanwhile, the retry
     /// comes too early, so the next try stops all replicas for that time.
-    pub(super) async fn break_job_late(&self, failure: JobFailure, strike_try: StrikeTry) -> Result<(), ActionError> {
-        let permit = self.replicas.reserve_cpu(usize::from(kills(failure))).await;
-        let held = self.strike_job(hold_at(failure), Strike::LateRetry).await?;
+    pub(super) async fn fail_job_late(&self, failure: JobFailure, strike_try: StrikeTry) -> Result<(), ActionError> {
+        let permit = self.replicas.reserve_cpu(usize::from(is_kill(failure))).await;
+        let held = self.hold_and_strike_job(hold_point_for(failure), Strike::LateRetry).await?;
         let tick_ms = held.tick;
         let next_tick_ms = tick_ms + self.profile.period_ms();
-        let stopped = if strike_try == StrikeTry::First { &[][..] } else { &self.names };
-        let broken = async {
-            self.pause_all(stopped).await?;
-            if kills(failure) && stopped.is_empty() {
+        let paused_replicas = if strike_try == StrikeTry::First { &[][..] } else { &self.replica_names };
+        let fail_late = async {
+            self.pause_all(paused_replicas).await?;
+            if is_kill(failure) && paused_replicas.is_empty() {
                 sleep_until_ms(next_tick_ms - KILL_LEAD_MS).await;
                 // A stopped process keeps its sessions, so nobody can take over before the period has ended.
                 self.replicas.pause(&held.replica).await?;
             }
-            sleep_until_ms(next_tick_ms + if kills(failure) { 0 } else { self.profile.period_ms() / 50 }).await;
-            self.break_off(held, failure, stopped).await
+            sleep_until_ms(next_tick_ms + if is_kill(failure) { 0 } else { self.profile.period_ms() / 50 }).await;
+            self.inject_job_failure(held, failure, paused_replicas).await
         };
-        tokio::join!(broken, self.let_retry_go_first(tick_ms)).0?;
+        tokio::join!(fail_late, self.let_retry_go_first(tick_ms)).0?;
         drop(permit);
         self.watch
-            .until(millis(self.profile.recover_ms()), |history| witness::retries_ms(history, tick_ms).pop())
+            .wait_until(millis(self.profile.recover_ms()), |history| witness::retries_ms(history, tick_ms).pop())
             .await;
         Ok(())
     }
 
-    /// The replicas in `stopped` go on as soon as the job has failed.
-    async fn break_off(&self, held: HeldJob, failure: JobFailure, stopped: &[String]) -> Result<(), ActionError> {
-        if !kills(failure) {
+    /// The replicas in `paused_replicas` go on as soon as the job has failed.
+    async fn inject_job_failure(
+        &self,
+        held: HeldJob,
+        failure: JobFailure,
+        paused_replicas: &[String],
+    ) -> Result<(), ActionError> {
+        if !is_kill(failure) {
             held.fail();
-            self.resume_all(stopped).await;
+            self.resume_all(paused_replicas).await;
             return Ok(());
         }
         self.kill(&held.replica).await?;
-        let survivors: Vec<String> = stopped.iter().filter(|name| **name != held.replica).cloned().collect();
+        let survivors: Vec<String> = paused_replicas.iter().filter(|name| **name != held.replica).cloned().collect();
         self.resume_all(&survivors).await;
         sleep(downtime(&self.profile)).await;
         self.start_again(&held.replica).await
@@ -77,25 +82,25 @@ impl FaultScript {
     /// Holds the job of the next tick until this one is retried, but for half a period at most. A retry that makes its
     /// idempotency key from the clock would otherwise be refused by luck, because the next job has used that key.
     async fn let_retry_go_first(&self, tick_ms: i64) {
-        let answers = |history: &History| -> usize {
+        let bank_answers = |history: &History| -> usize {
             let jobs = history.jobs().into_iter().filter(|job| job.tick_ms == tick_ms);
             jobs.map(|job| job.paid_ms.len() + usize::from(job.is_refused)).sum()
         };
-        let before = self.watch.inspect(answers);
-        let _next_job = self.bank.state.lock().set_breakpoint(HoldPoint::Begin, tick_ms);
+        let answers_before = self.watch.inspect(bank_answers);
+        let _next_job = self.bank.state.lock().set_breakpoint(HoldPoint::BeforeWork, tick_ms);
         let limit = time_until(tick_ms + self.profile.period_ms() * 3 / 2);
-        self.watch.until(limit, |history| (answers(history) > before).then_some(())).await;
+        self.watch.wait_until(limit, |history| (bank_answers(history) > answers_before).then_some(())).await;
     }
 
     /// Whether a struck job has named its tick, and was retried within the same period. Only then can a later retry show
     /// something new, and be told from the job of the next tick.
     pub(super) fn retries_promptly(&self) -> bool {
-        let struck = self.progress.lock().ticks.clone();
+        let struck_ticks = self.progress.lock().struck_ticks.clone();
         self.watch.inspect(|history| {
             let mut jobs = history.jobs();
-            jobs.retain(|job| struck.contains(&job.tick_ms) && job.naming != TickNaming::Arrival);
+            jobs.retain(|job| struck_ticks.contains(&job.tick_ms) && job.naming != TickNaming::Arrival);
             jobs.retain(|job| job.began_ms < job.tick_ms + self.profile.period_ms());
-            let runs = |job: &JobExecution| {
+            let run_count = |job: &JobExecution| {
                 jobs.iter().filter(|other| other.tick_ms == job.tick_ms && other.item == job.item).count()
             };
             // A job may also repeat only its payment.
@@ -104,13 +109,14 @@ impl FaultScript {
             // A retry that took the key of the next tick was refused only by luck.
             has_made_up
                 || history.has_reused_a_key()
-                || jobs.iter().any(|job| runs(job) > 1 || job.is_refused || job.paid_ms.len() > 1)
+                || jobs.iter().any(|job| run_count(job) > 1 || job.is_refused || job.paid_ms.len() > 1)
         })
     }
 
     pub(super) async fn prolong_job(&self) -> Result<(), ActionError> {
-        let _held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
-        sleep(self.period() * 5 / if self.profile.period_s.get() >= 60 { 4 } else { 2 }).await;
+        let _held = self.hold_and_strike_job(HoldPoint::BeforeWork, Strike::InJob).await?;
+        let hold_time = if self.profile.period_s.get() >= 60 { self.period() * 5 / 4 } else { self.period() * 5 / 2 };
+        sleep(hold_time).await;
         Ok(())
     }
 }

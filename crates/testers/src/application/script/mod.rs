@@ -12,6 +12,9 @@
 //! | `restarts` | replicas stop and start |
 //! | `stores` | a store restarts, is flushed, or fails over |
 //! | `race`, `requests` | store requests take turns, fail or stall |
+//!
+//! A strike is one injection of the fault. Its *witness* is the evidence in the log that it created the intended
+//! situation.
 
 mod jobs;
 mod moments;
@@ -47,7 +50,12 @@ const MAX_WAIT_PERIODS: u32 = 3;
 const REDIS: Endpoint = Endpoint::Redis(1);
 
 /// How long a run takes once judging has begun, and how often it starts a replica. One start takes `start`.
-pub(super) fn expected(trial: Trial, profile: &Profile, replicas: usize, start: Duration) -> (Duration, u32) {
+pub(super) fn expected_duration_and_starts(
+    trial: Trial,
+    profile: &Profile,
+    replicas: usize,
+    start: Duration,
+) -> (Duration, u32) {
     let estimate = strikes::estimate(trial, profile, replicas, start.as_millis() as i64);
     (millis(estimate.ms), estimate.starts as u32)
 }
@@ -56,7 +64,7 @@ pub(super) struct FaultScript {
     env: Environment,
     profile: Profile,
     trial: Trial,
-    names: Vec<String>,
+    replica_names: Vec<String>,
     bank: Arc<AppBank>,
     replicas: Arc<AppReplicas>,
     pub(super) watch: Arc<LogWatcher>,
@@ -75,7 +83,7 @@ impl FaultScript {
             env: env.clone(),
             profile: application.profile,
             trial,
-            names: application.replica_names(),
+            replica_names: application.replica_names(),
             bank,
             replicas,
             watch: Arc::new(LogWatcher::new(env.recorder.clone())?),
@@ -109,9 +117,11 @@ impl FaultScript {
         if self.trial == Trial::Failover {
             self.start_standbys().await?;
         }
-        let late = usize::from(self.trial == Trial::SlowStart);
+        let late_starters = usize::from(self.trial == Trial::SlowStart);
         let launched_ms = now_ms();
-        if let Some((name, why)) = self.replicas.start_first(&self.names[..self.names.len() - late]).await? {
+        if let Some((name, why)) =
+            self.replicas.start_first(&self.replica_names[..self.replica_names.len() - late_starters]).await?
+        {
             let waited_ms = self.watch.inspect(|history| history.waited_ms(&name, launched_ms));
             if load::is_start_starved(now_ms() - launched_ms, waited_ms) {
                 return Err(ActionError::Inconclusive(format!(
@@ -120,50 +130,55 @@ impl FaultScript {
                     waited_ms / 1000
                 )));
             }
-            self.bank.state.lock().app_problem(AppProblem::NotStarted, why);
+            self.bank.state.lock().log_app_problem(AppProblem::NotStarted, why);
             return Ok(false);
         }
         entry.wait_for_batch().await;
         let up_ms = now_ms();
         loop {
             let since_ms = now_ms();
-            let has_run = self.watch.until(self.wait_limit(), |history| {
+            let has_run = self.watch.wait_until(self.job_timeout(), |history| {
                 // An application that bypasses the links may be writing to a real store, so it is stopped at once.
                 if history.bypasses_links() { Some(false) } else { history.completed_since(up_ms).map(|_| true) }
             });
-            let has_run = has_run.await;
-            if has_run.is_some() || !self.watch.inspect(|history| history.is_catching_up(since_ms)) {
-                return Ok(has_run.unwrap_or_else(|| self.watch.inspect(|history| history.runs_behind())));
+            if let Some(has_run) = has_run.await {
+                return Ok(has_run);
+            }
+            if !self.watch.inspect(|history| history.is_catching_up(since_ms)) {
+                return Ok(self.watch.inspect(|history| history.runs_behind()));
             }
         }
     }
 
     async fn strike_in_turn(&self) -> Result<(), ActionError> {
-        let plan = strikes::plan(self.trial, &self.profile, self.names.len());
+        let plan = strikes::plan(self.trial, &self.profile, self.replica_names.len());
         if plan.is_empty() {
             self.note(Note::Healed);
         }
         let applies =
             |planned: &StrikePlan| !matches!(planned, StrikePlan::LateJobFailure(_)) || self.retries_promptly();
-        for (played, planned) in plan.iter().enumerate() {
-            if !self.recover().await {
-                self.leave_out(plan[played..].iter().filter(|rest| applies(rest)).count(), UntriedReason::NotRecovered);
+        for (index, planned) in plan.iter().enumerate() {
+            if !self.wait_for_recovery().await {
+                self.log_untried(
+                    plan[index..].iter().filter(|rest| applies(rest)).count(),
+                    UntriedReason::NotRecovered,
+                );
                 break;
             }
             match planned {
                 StrikePlan::SingleRequests => self.strike(*planned, StrikeTry::First).await?,
                 _ if applies(planned) => {
-                    self.until_witnessed(*planned, |strike_try| self.strike(*planned, strike_try)).await?
+                    self.strike_until_witnessed(*planned, |strike_try| self.strike(*planned, strike_try)).await?
                 }
                 _ => {}
             }
         }
-        self.recover_finally().await;
+        self.wait_for_final_recovery().await;
         Ok(())
     }
 
     /// Plays a strike until the log has its witness, or no try is left.
-    async fn until_witnessed<'a>(
+    async fn strike_until_witnessed<'a>(
         &'a self,
         planned: StrikePlan,
         play: impl Fn(StrikeTry) -> BoxFuture<'a, Result<(), ActionError>>,
@@ -174,7 +189,7 @@ impl FaultScript {
         loop {
             play(strike_try).await?;
             self.end_strike();
-            let has_recovered = self.recover().await;
+            let has_recovered = self.wait_for_recovery().await;
             let Some(witness) = self.watch.inspect(|history| witness::of(history, planned, strike_try)) else {
                 return Ok(());
             };
@@ -192,22 +207,26 @@ impl FaultScript {
 
     /// The strikes are boxed, because together they would overflow the stack of a debug build.
     fn strike(&self, planned: StrikePlan, strike_try: StrikeTry) -> BoxFuture<'_, Result<(), ActionError>> {
-        let names = &self.names;
+        let replica_names = &self.replica_names;
         match planned {
-            StrikePlan::JobFailure(failure) => Box::pin(self.break_job(failure)),
-            StrikePlan::LateJobFailure(failure) => Box::pin(self.break_job_late(failure, strike_try)),
+            StrikePlan::JobFailure(failure) => Box::pin(self.fail_job(failure)),
+            StrikePlan::LateJobFailure(failure) => Box::pin(self.fail_job_late(failure, strike_try)),
             StrikePlan::OutageInJob(outage) => Box::pin(self.outage_in_job(outage)),
-            StrikePlan::OutageAcrossTick(outage, replica) => Box::pin(self.outage_across_tick(outage, &names[replica])),
-            StrikePlan::KillAcrossTick(replica) => Box::pin(self.kill_across_tick(&names[replica..=replica])),
-            StrikePlan::AllDown => Box::pin(self.kill_across_tick(names)),
+            StrikePlan::OutageAcrossTick(outage, replica) => {
+                Box::pin(self.outage_across_tick(outage, &replica_names[replica]))
+            }
+            StrikePlan::KillAcrossTick(replica) => Box::pin(self.kill_across_tick(&replica_names[replica..=replica])),
+            StrikePlan::AllDown => Box::pin(self.kill_across_tick(replica_names)),
             StrikePlan::RollingRestart => Box::pin(self.rolling_restart()),
             StrikePlan::LateRollingRestart => Box::pin(self.late_rolling_restart()),
-            StrikePlan::RestartAtTick(replica, moment) => Box::pin(self.restart_at_tick(&names[replica], moment)),
+            StrikePlan::RestartAtTick(replica, moment) => {
+                Box::pin(self.restart_at_tick(&replica_names[replica], moment))
+            }
             StrikePlan::SlowStart => Box::pin(self.start_slowly()),
             StrikePlan::LongJob => Box::pin(self.prolong_job()),
-            StrikePlan::LateTimer(replica) => Box::pin(self.delay_timer(&names[replica], strike_try)),
-            StrikePlan::Race { first } => Box::pin(self.race(&names[first], strike_try)),
-            StrikePlan::ResetConnections(replica) => Box::pin(self.reset_connections(&names[replica])),
+            StrikePlan::LateTimer(replica) => Box::pin(self.delay_timer(&replica_names[replica], strike_try)),
+            StrikePlan::Race { first } => Box::pin(self.race(&replica_names[first], strike_try)),
+            StrikePlan::ResetConnections(replica) => Box::pin(self.reset_connections(&replica_names[replica])),
             StrikePlan::RestartStore(store) => Box::pin(self.restart_store(store)),
             StrikePlan::StoreAcrossTick(store) => Box::pin(self.stop_store_across_tick(store, strike_try)),
             StrikePlan::FlushRedis => Box::pin(self.flush_redis()),
@@ -229,7 +248,7 @@ impl FaultScript {
         }
     }
 
-    fn leave_out(&self, strikes: usize, why: UntriedReason) {
+    fn log_untried(&self, strikes: usize, why: UntriedReason) {
         if strikes > 0 {
             self.note(Note::Untried { strikes: strikes as u32, why });
         }
@@ -239,7 +258,7 @@ impl FaultScript {
         millis(self.profile.period_ms())
     }
 
-    fn wait_limit(&self) -> Duration {
+    fn job_timeout(&self) -> Duration {
         self.period() * MAX_WAIT_PERIODS + Duration::from_secs(5)
     }
 
@@ -260,7 +279,9 @@ mod tests {
     fn the_expected_time_includes_the_strike_that_only_a_job_with_retries_gets() {
         let period_s = NonZeroU16::new(10).unwrap();
         let profile = Profile { store: StoreSet::of(Store::Redis), period_s, is_aligned: true, recover_s: 20 };
-        let seconds = |profile| expected(Trial::BankErrorAfterPaying, &profile, 2, Duration::from_secs(3)).0.as_secs();
+        let seconds = |profile| {
+            expected_duration_and_starts(Trial::BankErrorAfterPaying, &profile, 2, Duration::from_secs(3)).0.as_secs()
+        };
         // The program of the homework has this profile, and its run lasts ten ticks.
         assert!((100..=120).contains(&seconds(profile)), "{}", seconds(profile));
         assert_eq!(seconds(Profile { is_aligned: false, ..profile }), 60);

@@ -15,25 +15,25 @@ use crate::application::{millis, now_ms};
 
 impl FaultScript {
     /// Waits for the job of a new tick, and holds it. A schedule that `setup` has stored may still be catching up.
-    pub(super) async fn hold(&self, at: HoldPoint) -> Result<HeldJob, ActionError> {
+    pub(super) async fn hold_next_job(&self, point: HoldPoint) -> Result<HeldJob, ActionError> {
         let newest_ms = self.newest_tick();
-        let on_hit = self.bank.state.lock().set_breakpoint(at, newest_ms);
-        let held = timeout(self.wait_limit(), on_hit).await.ok().and_then(Result::ok);
+        let on_hit = self.bank.state.lock().set_breakpoint(point, newest_ms);
+        let held = timeout(self.job_timeout(), on_hit).await.ok().and_then(Result::ok);
         let held = held.filter(|held| self.bank.state.lock().is_running(held.job));
         held.ok_or_else(|| missed_moment("no job was running that it could hit"))
     }
 
     /// Holds a job, and begins a strike on its replica.
-    pub(super) async fn strike_job(&self, at: HoldPoint, strike: Strike) -> Result<HeldJob, ActionError> {
-        let held = self.hold(at).await?;
+    pub(super) async fn hold_and_strike_job(&self, point: HoldPoint, strike: Strike) -> Result<HeldJob, ActionError> {
+        let held = self.hold_next_job(point).await?;
         self.begin_strike(strike, Some(&held.replica), held.tick);
         Ok(held)
     }
 
     /// Waits until `lead_ms` before a tick, and returns that tick. If a job is running then, a later tick is tried.
-    pub(super) async fn before_tick(&self, lead_ms: i64) -> Result<i64, ActionError> {
+    pub(super) async fn wait_until_before_tick(&self, lead_ms: i64) -> Result<i64, ActionError> {
         for tries_left in (0..=MAX_WAIT_PERIODS).rev() {
-            let tick_ms = self.tick_from(now_ms() + lead_ms);
+            let tick_ms = self.first_tick_from(now_ms() + lead_ms);
             sleep_until_ms(tick_ms - lead_ms).await;
             if (tries_left == 0 || self.watch.inspect(is_idle)) && now_ms() < tick_ms - lead_ms / 2 {
                 return Ok(tick_ms);
@@ -44,8 +44,8 @@ impl FaultScript {
     }
 
     /// Leaves enough time to stop the processes of a replica before the returned tick.
-    pub(super) async fn just_before_tick(&self) -> Result<i64, ActionError> {
-        self.before_tick(self.lead_ms()).await
+    pub(super) async fn wait_until_just_before_tick(&self) -> Result<i64, ActionError> {
+        self.wait_until_before_tick(self.lead_ms()).await
     }
 
     pub(super) fn lead_ms(&self) -> i64 {
@@ -53,17 +53,17 @@ impl FaultScript {
     }
 
     /// Waits until halfway between two ticks, and returns the later one.
-    pub(super) async fn between_ticks(&self) -> Result<i64, ActionError> {
-        self.before_tick(self.profile.period_ms() / 2).await
+    pub(super) async fn wait_until_between_ticks(&self) -> Result<i64, ActionError> {
+        self.wait_until_before_tick(self.profile.period_ms() / 2).await
     }
 
     /// The first tick that is not before `earliest_ms`. It is an estimate if the job does not follow the clock.
-    pub(super) fn tick_from(&self, earliest_ms: i64) -> i64 {
+    pub(super) fn first_tick_from(&self, earliest_ms: i64) -> i64 {
         strikes::in_step(&self.profile, self.newest_tick(), earliest_ms)
     }
 
     /// Waits for at least `at_least_ms`, and on until halfway between two ticks. One tick is at `tick_ms`.
-    pub(super) async fn until_halfway(&self, tick_ms: i64, at_least_ms: i64) {
+    pub(super) async fn wait_until_halfway(&self, tick_ms: i64, at_least_ms: i64) {
         sleep_until_ms(strikes::halfway(&self.profile, tick_ms, now_ms() + at_least_ms)).await;
     }
 

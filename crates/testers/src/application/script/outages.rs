@@ -20,20 +20,20 @@ use crate::application::now_ms;
 use crate::application::probe::{self, ProcessTree};
 
 /// A late timer fires in another second than its tick, if the period allows. Claims are often named after the second.
-const LEAST_LATE_MS: i64 = 1100;
+const MIN_TIMER_DELAY_MS: i64 = 1100;
 /// How long a replica gets after its job to release the lock.
-const RELEASE_MS: i64 = 300;
+const RELEASE_ALLOWANCE_MS: i64 = 300;
 /// How long the lab may take to resume a replica and to hear that it has.
-const RESUME_MS: i64 = 400;
+const RESUME_ALLOWANCE_MS: i64 = 400;
 
 impl FaultScript {
     pub(super) async fn outage_in_job(&self, outage: ReplicaOutage) -> Result<(), ActionError> {
-        let held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
+        let held = self.hold_and_strike_job(HoldPoint::BeforeWork, Strike::InJob).await?;
         self.keep_unavailable(outage, &held.replica, now_ms()).await
     }
 
     pub(super) async fn outage_across_tick(&self, outage: ReplicaOutage, name: &str) -> Result<(), ActionError> {
-        let tick_ms = self.just_before_tick().await?;
+        let tick_ms = self.wait_until_just_before_tick().await?;
         self.begin_strike(Strike::AcrossTick, Some(name), tick_ms);
         self.keep_unavailable(outage, name, tick_ms).await
     }
@@ -55,12 +55,12 @@ impl FaultScript {
         }
     }
 
-    pub(super) async fn pause_all(&self, names: &[String]) -> Result<(), ActionError> {
-        try_join_all(names.iter().map(|name| self.replicas.pause(name))).await.map(drop)
+    pub(super) async fn pause_all(&self, replica_names: &[String]) -> Result<(), ActionError> {
+        try_join_all(replica_names.iter().map(|name| self.replicas.pause(name))).await.map(drop)
     }
 
-    pub(super) async fn resume_all(&self, names: &[String]) {
-        join_all(names.iter().map(|name| self.replicas.resume(name))).await;
+    pub(super) async fn resume_all(&self, replica_names: &[String]) {
+        join_all(replica_names.iter().map(|name| self.replicas.resume(name))).await;
     }
 
     /// Stops a replica across a tick until another has finished that tick. The first try lasts a quarter of a period at
@@ -68,24 +68,25 @@ impl FaultScript {
     pub(super) async fn delay_timer(&self, name: &str, strike_try: StrikeTry) -> Result<(), ActionError> {
         let tick_ms = self.pause_before_tick(name).await?;
         let period_ms = self.profile.period_ms();
-        let mut latest_ms = tick_ms + period_ms / 4;
+        let mut resume_by_ms = tick_ms + period_ms / 4;
         if strike_try != StrikeTry::First {
-            let longest_ms = period_ms * 17 / 20;
+            let max_delay_ms = period_ms * 17 / 20;
             let begin_ms = self.watch.inspect(witness::usual_delay_ms) + period_ms / 4;
-            latest_ms = tick_ms + begin_ms.clamp(period_ms / 2, longest_ms);
-            let begun = |history: &History| history.jobs().iter().any(|job| job.tick_ms == tick_ms).then_some(());
-            if self.watch.until(time_until(latest_ms), begun).await.is_some() {
-                latest_ms = tick_ms + longest_ms;
+            resume_by_ms = tick_ms + begin_ms.clamp(period_ms / 2, max_delay_ms);
+            let has_tick_begun =
+                |history: &History| history.jobs().iter().any(|job| job.tick_ms == tick_ms).then_some(());
+            if self.watch.wait_until(time_until(resume_by_ms), has_tick_begun).await.is_some() {
+                resume_by_ms = tick_ms + max_delay_ms;
             }
         }
         let awaits_release = self.progress.lock().witness == Some(Witness::Missed(IntendedSituation::LockReleased));
-        let done = |history: &History| {
+        let tick_done_ms = |history: &History| {
             let (ended_ms, replica) = witness::finished(history, tick_ms)?;
             if awaits_release { witness::released_ms(history, replica, tick_ms, ended_ms) } else { Some(ended_ms) }
         };
         // The tick may go on with another item, so look again after each wait.
-        while let Some(done_ms) = self.watch.until(time_until(latest_ms), done).await {
-            let due_ms = (done_ms + RELEASE_MS).max(tick_ms + LEAST_LATE_MS).min(latest_ms);
+        while let Some(done_ms) = self.watch.wait_until(time_until(resume_by_ms), tick_done_ms).await {
+            let due_ms = (done_ms + RELEASE_ALLOWANCE_MS).max(tick_ms + MIN_TIMER_DELAY_MS).min(resume_by_ms);
             if now_ms() >= due_ms {
                 break;
             }
@@ -93,13 +94,13 @@ impl FaultScript {
         }
         let is_after_job = self.watch.inspect(|history| witness::finished(history, tick_ms).is_some());
         self.note(Note::TimerLate { replica: name.to_owned(), late_ms: now_ms() - tick_ms, is_after_job });
-        self.resume_timer(name, tick_ms, latest_ms).await
+        self.resume_timer(name, tick_ms, resume_by_ms).await
     }
 
     /// If the lab itself is slow, the timer is later than the fault allows. Harm to that tick would be a false alarm.
-    async fn resume_timer(&self, name: &str, tick_ms: i64, latest_ms: i64) -> Result<(), ActionError> {
+    async fn resume_timer(&self, name: &str, tick_ms: i64, resume_by_ms: i64) -> Result<(), ActionError> {
         self.replicas.resume(name).await;
-        if now_ms() <= latest_ms + RESUME_MS {
+        if now_ms() <= resume_by_ms + RESUME_ALLOWANCE_MS {
             return Ok(());
         }
         sleep(self.period() / 2).await;
@@ -113,7 +114,7 @@ impl FaultScript {
 
     async fn pause_before_tick(&self, name: &str) -> Result<i64, ActionError> {
         for _ in 0..MAX_WAIT_PERIODS {
-            let tick_ms = self.before_tick((self.profile.period_ms() / 5).min(1000)).await?;
+            let tick_ms = self.wait_until_before_tick((self.profile.period_ms() / 5).min(1000)).await?;
             self.replicas.pause(name).await?;
             if now_ms() < tick_ms {
                 self.begin_strike(Strike::AcrossTick, Some(name), tick_ms);
@@ -125,7 +126,7 @@ impl FaultScript {
     }
 
     pub(super) async fn reset_connections(&self, name: &str) -> Result<(), ActionError> {
-        let tick_ms = self.between_ticks().await?;
+        let tick_ms = self.wait_until_between_ticks().await?;
         self.begin_strike(Strike::BetweenTicks, Some(name), tick_ms);
         let ports = self.env.links.add_adapter_ports(name).map_err(ActionError::lab)?;
         let peers = probe::inspect(self.replicas.pids(name), ProcessTree::peers).await;
@@ -151,7 +152,7 @@ impl FaultScript {
     }
 
     pub(super) fn heal(&self, name: &str) -> Result<(), ActionError> {
-        self.env.end_faults(|open| open.replica() == Some(name));
+        self.env.end_faults(|fault| fault.replica() == Some(name));
         self.reachable_stores().try_for_each(|store| self.env.links.heal(name, store, false).map_err(ActionError::lab))
     }
 

@@ -22,98 +22,109 @@ use super::moments::{sleep_until_ms, time_until};
 use super::requests::pattern_of;
 
 /// How long requests are held around one tick, in all. Timeouts and leases are rarely shorter than a second.
-const HOLD_LIMIT: Duration = Duration::from_millis(900);
+const MAX_HOLD: Duration = Duration::from_millis(900);
 /// A request without a reply after this time is probably waiting for another replica's lock, so the turn passes on.
-const BLOCKS_AFTER: Duration = Duration::from_millis(50);
+const ASSUME_BLOCKED_AFTER: Duration = Duration::from_millis(50);
 /// How long requests are held in the last try, until the replicas have met.
-const LAST_HOLD_LIMIT: Duration = Duration::from_secs(3);
+const MAX_HOLD_IN_LAST_TRY: Duration = Duration::from_secs(3);
 /// Replicas that have met get at least this long to meet again, at their next write.
-const NEXT_ROUND: Duration = Duration::from_millis(150);
+const MIN_HOLD_FOR_NEXT_ROUND: Duration = Duration::from_millis(150);
 
 impl FaultScript {
-    /// The replica `first` has the first turn in each round.
-    pub(super) async fn race(&self, first: &str, strike_try: StrikeTry) -> Result<(), ActionError> {
+    /// `first_replica` has the first turn in each round.
+    pub(super) async fn race(&self, first_replica: &str, strike_try: StrikeTry) -> Result<(), ActionError> {
         let period_ms = self.profile.period_ms();
-        let (stopped, lead_ms, late_ms) = match strike_try {
+        let (paused_replicas, lead_ms, late_ms) = match strike_try {
             StrikeTry::First => (&[][..], self.lead_ms(), 0),
-            StrikeTry::Second => (&self.names[..], (period_ms / 3).min(1200), (period_ms / 10).min(400)),
-            StrikeTry::Last => (&self.names[..], (period_ms / 3).min(5000), (period_ms / 4).min(5000)),
+            StrikeTry::Second => (&self.replica_names[..], (period_ms / 3).min(1200), (period_ms / 10).min(400)),
+            StrikeTry::Last => (&self.replica_names[..], (period_ms / 3).min(5000), (period_ms / 4).min(5000)),
         };
-        let tick_ms = self.before_tick(lead_ms).await?;
+        let tick_ms = self.wait_until_before_tick(lead_ms).await?;
         self.begin_strike(Strike::AcrossTick, None, tick_ms);
-        self.pause_all(stopped).await?;
+        self.pause_all(paused_replicas).await?;
         let wake = async {
             sleep_until_ms(tick_ms + late_ms).await;
-            self.resume_all(stopped).await;
+            self.resume_all(paused_replicas).await;
         };
-        tokio::join!(self.take_turns(first, tick_ms, strike_try), wake);
+        tokio::join!(self.take_turns(first_replica, tick_ms, strike_try), wake);
         Ok(())
     }
 
-    async fn take_turns(&self, first: &str, tick_ms: i64, strike_try: StrikeTry) {
-        let opens = Instant::now() + time_until(tick_ms - EARLY_MS);
-        let closes = opens + self.period() * 9 / 10;
-        let is_racing = |request: &WaitingRequest| request.may_write && request.since >= opens;
+    async fn take_turns(&self, first_replica: &str, tick_ms: i64, strike_try: StrikeTry) {
+        let window_start = Instant::now() + time_until(tick_ms - EARLY_MS);
+        let window_end = window_start + self.period() * 9 / 10;
+        let is_racing = |request: &WaitingRequest| request.may_write && request.since >= window_start;
         let has_begun = || self.watch.inspect(|history| history.jobs().iter().any(|job| job.tick_ms == tick_ms));
-        let mut checkpoint = self.env.links.checkpoint(&self.names);
-        let mut left = match strike_try {
-            StrikeTry::First | StrikeTry::Second => HOLD_LIMIT.min(self.period() / 4),
-            StrikeTry::Last => LAST_HOLD_LIMIT.min(self.period() / 3),
+        let mut checkpoint = self.env.links.checkpoint(&self.replica_names);
+        let mut hold_budget = match strike_try {
+            StrikeTry::First | StrikeTry::Second => MAX_HOLD.min(self.period() / 4),
+            StrikeTry::Last => MAX_HOLD_IN_LAST_TRY.min(self.period() / 3),
         };
-        let mut passed: Vec<(String, PendingReply)> = Vec::new();
-        while !left.is_zero()
-            && let Ok(Some(request)) = timeout_at(closes, checkpoint.find(is_racing)).await
+        let mut released_requests: Vec<(String, PendingReply)> = Vec::new();
+        while !hold_budget.is_zero()
+            && let Ok(Some(request)) = timeout_at(window_end, checkpoint.find(is_racing)).await
         {
-            let deadline = closes.min(request.since + left);
+            let deadline = window_end.min(request.since + hold_budget);
             self.log_hold(&request);
             let mut round = vec![request];
-            while !self.have_met(&round, &passed, strike_try)
+            while !self.have_met(&round, &released_requests, strike_try)
                 && let Ok(Some(request)) = timeout_at(deadline, checkpoint.find(is_racing)).await
             {
                 self.log_hold(&request);
                 round.push(request);
             }
-            let have_met = self.have_met(&round, &passed, strike_try);
+            let have_met = self.have_met(&round, &released_requests, strike_try);
             let may_lock = round.iter().any(|request| !is_unconditional_write(request.endpoint, &request.text));
-            round.sort_by_key(|request| request.replica != first);
+            round.sort_by_key(|request| request.replica != first_replica);
             for request in round {
                 let replica = request.replica.clone();
                 let mut reply = self.let_go(request);
-                _ = timeout_at(deadline.min(Instant::now() + BLOCKS_AFTER), reply.arrival()).await;
-                passed.push((replica, reply));
+                _ = timeout_at(deadline.min(Instant::now() + ASSUME_BLOCKED_AFTER), reply.arrival()).await;
+                released_requests.push((replica, reply));
             }
-            left = deadline.saturating_duration_since(Instant::now());
+            hold_budget = deadline.saturating_duration_since(Instant::now());
             if have_met && !has_begun() {
                 // A long hold could outlast a lease, but after a heartbeat the race is still to come.
-                left = if may_lock { left.clamp(NEXT_ROUND, HOLD_LIMIT) } else { left.max(NEXT_ROUND) };
+                hold_budget = if may_lock {
+                    hold_budget.clamp(MIN_HOLD_FOR_NEXT_ROUND, MAX_HOLD)
+                } else {
+                    hold_budget.max(MIN_HOLD_FOR_NEXT_ROUND)
+                };
             }
         }
     }
 
     /// Whether each replica waits for its turn, or is blocked in the store. After a miss, all must wait with the same
     /// writes, so that one replica's heartbeat does not let another's claim pass.
-    fn have_met(&self, round: &[WaitingRequest], passed: &[(String, PendingReply)], strike_try: StrikeTry) -> bool {
-        let matches = |one: &WaitingRequest, other: &WaitingRequest| {
+    fn have_met(
+        &self,
+        round: &[WaitingRequest],
+        released_requests: &[(String, PendingReply)],
+        strike_try: StrikeTry,
+    ) -> bool {
+        let is_same_write = |request: &WaitingRequest, other: &WaitingRequest| {
             strike_try == StrikeTry::First
-                || is_housekeeping(one.endpoint, &one.text)
-                || pattern_of(one) == pattern_of(other)
+                || is_housekeeping(request.endpoint, &request.text)
+                || pattern_of(request) == pattern_of(other)
         };
-        self.names.iter().all(|name| {
-            round.iter().all(|one| round.iter().any(|other| other.replica == *name && matches(one, other)))
-                || passed.iter().any(|(replica, reply)| replica == name && !reply.has_arrived())
+        self.replica_names.iter().all(|name| {
+            round
+                .iter()
+                .all(|request| round.iter().any(|other| other.replica == *name && is_same_write(request, other)))
+                || released_requests.iter().any(|(replica, reply)| replica == name && !reply.has_arrived())
         })
     }
 
     pub(super) fn log_hold(&self, request: &WaitingRequest) {
-        self.env.begin_fault(hold_of(request), now_us(), None);
+        self.env.begin_fault(hold_fault_for(request), now_us(), None);
     }
 
     pub(super) fn let_go(&self, request: WaitingRequest) -> PendingReply {
-        self.env.end_faults(|open| *open == hold_of(&request));
+        self.env.end_faults(|fault| *fault == hold_fault_for(&request));
         request.pass()
     }
 }
 
-fn hold_of(request: &WaitingRequest) -> Fault {
+fn hold_fault_for(request: &WaitingRequest) -> Fault {
     Fault::Hold { replica: request.replica.clone(), endpoint: request.endpoint, direction: Direction::Request }
 }

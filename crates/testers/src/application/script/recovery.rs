@@ -11,8 +11,8 @@ use crate::application::now_ms;
 /// The strikes of a run so far.
 #[derive(Default)]
 pub(super) struct StrikeProgress {
-    /// The tick that each has aimed at.
-    pub(super) ticks: Vec<i64>,
+    /// The tick that each strike has aimed at.
+    pub(super) struck_ticks: Vec<i64>,
     /// When the newest has ended.
     healed_ms: Option<i64>,
     /// How long the newest restart of a replica took.
@@ -24,7 +24,7 @@ pub(super) struct StrikeProgress {
 
 impl StrikeProgress {
     pub(super) fn begin(&mut self, tick_ms: i64) {
-        self.ticks.push(tick_ms);
+        self.struck_ticks.push(tick_ms);
         self.healed_ms = None;
     }
 
@@ -36,36 +36,39 @@ impl StrikeProgress {
     }
 
     /// The tick and the end of the newest strike.
-    fn newest(&self) -> Option<(i64, i64)> {
-        self.ticks.last().copied().zip(self.healed_ms)
+    fn newest_strike(&self) -> Option<(i64, i64)> {
+        self.struck_ticks.last().copied().zip(self.healed_ms)
     }
 }
 
 impl FaultScript {
     /// Waits for retries that may still come, and for an undisturbed tick. Returns whether another strike may follow.
-    pub(super) async fn recover(&self) -> bool {
-        let Some((tick_ms, healed_ms)) = self.progress.lock().newest() else { return true };
-        let expired_ms = healed_ms + self.profile.recover_ms();
-        self.watch.until(time_until(expired_ms), |history| is_all_paid(history, tick_ms).then_some(())).await;
-        let is_normal = |job: &JobExecution| {
+    pub(super) async fn wait_for_recovery(&self) -> bool {
+        let Some((tick_ms, healed_ms)) = self.progress.lock().newest_strike() else { return true };
+        let locks_expired_ms = healed_ms + self.profile.recover_ms();
+        self.watch
+            .wait_until(time_until(locks_expired_ms), |history| is_all_paid(history, tick_ms).then_some(()))
+            .await;
+        let is_on_time_after_strike = |job: &JobExecution| {
             job.has_paid() && job.tick_ms >= healed_ms && job.began_ms < job.tick_ms + self.profile.period_ms()
         };
-        let limit = time_until(expired_ms + self.wait_limit().as_millis() as i64);
-        let recovered = self.watch.until(limit, |history| {
-            (history.down().is_empty() && is_idle(history) && history.jobs().iter().any(is_normal)).then_some(())
+        let limit = time_until(locks_expired_ms + self.job_timeout().as_millis() as i64);
+        let recovered = self.watch.wait_until(limit, |history| {
+            (history.down().is_empty() && is_idle(history) && history.jobs().iter().any(is_on_time_after_strike))
+                .then_some(())
         });
         recovered.await.is_some()
     }
 
     /// Waits until every lock of the last strike has expired, and the job runs steadily. If the limit runs out, the
     /// verdict says what has not recovered.
-    pub(super) async fn recover_finally(&self) {
-        let newest = self.progress.lock().newest();
-        let expired_ms = newest.map_or(now_ms(), |(_, healed_ms)| healed_ms + self.profile.recover_ms());
-        sleep_until_ms(expired_ms).await;
-        let limit = self.period() * self.watch.inspect(History::ticks_to_see) as u32 + self.wait_limit();
-        let limit = time_until(expired_ms + limit.as_millis() as i64);
-        self.watch.until(limit, |history| history.has_recovered(now_ms()).then_some(())).await;
+    pub(super) async fn wait_for_final_recovery(&self) {
+        let newest_strike = self.progress.lock().newest_strike();
+        let locks_expired_ms = newest_strike.map_or(now_ms(), |(_, healed_ms)| healed_ms + self.profile.recover_ms());
+        sleep_until_ms(locks_expired_ms).await;
+        let limit = self.period() * self.watch.inspect(History::ticks_to_see) as u32 + self.job_timeout();
+        let limit = time_until(locks_expired_ms + limit.as_millis() as i64);
+        self.watch.wait_until(limit, |history| history.has_recovered(now_ms()).then_some(())).await;
     }
 }
 

@@ -1,5 +1,7 @@
 //! Fails or stalls single store requests. A tick, a start and a takeover are each played once as a baseline to learn
 //! their requests, and then played again for each distinct one.
+//!
+//! A *checkpoint* stops the replicas' requests at their links, where the script can pass, hold or fail each one.
 
 use std::collections::BTreeSet;
 
@@ -29,46 +31,48 @@ struct RequestTarget<'a> {
     phase: AppPhase,
     pattern: &'a RequestPattern,
     sender: Option<&'a str>,
-    if_unsent: TargetStatus,
+    status_if_unsent: TargetStatus,
 }
 
 impl FaultScript {
     pub(super) async fn strike_single_requests(&self) -> Result<(), ActionError> {
-        let mut known = BTreeSet::new();
-        let nothing = BTreeSet::new();
-        for (played, phase) in PHASES.into_iter().enumerate() {
-            if !self.recover().await {
-                self.leave_out(PHASES.len() - played, UntriedReason::NotRecovered);
+        let mut known_patterns = BTreeSet::new();
+        let no_patterns = BTreeSet::new();
+        for (phase_index, phase) in PHASES.into_iter().enumerate() {
+            if !self.wait_for_recovery().await {
+                self.log_untried(PHASES.len() - phase_index, UntriedReason::NotRecovered);
                 return Ok(());
             }
             let baseline = Box::pin(self.record_baseline(phase)).await?;
             // Ticks and a start go on during a takeover, and their requests have had their turn.
-            let (chosen, over_cap) = baseline.choose(if phase == AppPhase::Takeover { &known } else { &nothing });
+            let (chosen, over_cap) =
+                baseline.choose(if phase == AppPhase::Takeover { &known_patterns } else { &no_patterns });
 
-            self.leave_out(over_cap, UntriedReason::OverCap);
+            self.log_untried(over_cap, UntriedReason::OverCap);
             let mut strikes = Vec::new();
-            for seen in &chosen {
+            for observed in &chosen {
                 // A tick that happened to fall into the baseline of a start need not fall into the next start.
-                let pattern = &seen.pattern;
-                let is_needed = seen.may_write
+                let pattern = &observed.pattern;
+                let is_needed = observed.may_write
                     && !pattern.is_unknown_script()
                     && !is_housekeeping(pattern.store, &pattern.text)
-                    && !known.contains(pattern);
-                let if_unsent = if is_needed { TargetStatus::Overdue } else { TargetStatus::Absent };
-                strikes.extend(seen.targets().into_iter().map(|sender| RequestTarget {
+                    && !known_patterns.contains(pattern);
+                let status_if_unsent = if is_needed { TargetStatus::Overdue } else { TargetStatus::Absent };
+                strikes.extend(observed.targets().into_iter().map(|sender| RequestTarget {
                     phase,
                     pattern,
                     sender,
-                    if_unsent,
+                    status_if_unsent,
                 }));
             }
-            known.extend(baseline.into_patterns().map(|pattern| RequestPattern { is_after_job: false, ..pattern }));
-            for (done, request_target) in strikes.iter().enumerate() {
-                if !self.recover().await {
-                    self.leave_out(strikes.len() - done, UntriedReason::NotRecovered);
+            known_patterns
+                .extend(baseline.into_patterns().map(|pattern| RequestPattern { is_after_job: false, ..pattern }));
+            for (index, request_target) in strikes.iter().enumerate() {
+                if !self.wait_for_recovery().await {
+                    self.log_untried(strikes.len() - index, UntriedReason::NotRecovered);
                     return Ok(());
                 }
-                self.until_witnessed(StrikePlan::SingleRequests, |strike_try| {
+                self.strike_until_witnessed(StrikePlan::SingleRequests, |strike_try| {
                     Box::pin(self.strike_request(*request_target, strike_try))
                 })
                 .await?;
@@ -79,7 +83,7 @@ impl FaultScript {
 
     async fn record_baseline(&self, phase: AppPhase) -> Result<BaselineRequests, ActionError> {
         let mut baseline = BaselineRequests::default();
-        let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
+        let (checkpoint_sender, checkpoint) = oneshot::channel::<Checkpoint>();
         let listen = async {
             let mut checkpoint = checkpoint.await.ok()?;
             while let Some(request) = checkpoint.find(|request| request.endpoint != Endpoint::Other).await {
@@ -87,9 +91,9 @@ impl FaultScript {
             }
             Some(())
         };
-        let over = CancellationToken::new();
-        let play = self.play_phase(phase, Strike::BaselineRun { phase }, None, opened, &over);
-        tokio::join!(play, over.run_until_cancelled(listen)).0?;
+        let phase_over = CancellationToken::new();
+        let play = self.play_phase(phase, Strike::BaselineRun { phase }, None, checkpoint_sender, &phase_over);
+        tokio::join!(play, phase_over.run_until_cancelled(listen)).0?;
         self.end_strike();
         Ok(baseline)
     }
@@ -102,14 +106,14 @@ impl FaultScript {
     ) -> Result<(), ActionError> {
         let RequestTarget { phase, pattern, .. } = request_target;
         let sender = request_target.sender.filter(|_| strike_try == StrikeTry::First);
-        let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
+        let (checkpoint_sender, checkpoint) = oneshot::channel::<Checkpoint>();
         let is_wanted = |request: &WaitingRequest| {
             sender.is_none_or(|name| name == request.replica) && self.pattern_in(phase, request) == *pattern
         };
-        let over = CancellationToken::new();
+        let phase_over = CancellationToken::new();
         let find = async { checkpoint.await.ok()?.find(is_wanted).await };
         let give_up = async {
-            over.cancelled().await;
+            phase_over.cancelled().await;
             if strike_try != StrikeTry::First {
                 sleep(millis(self.profile.recover_ms())).await;
             }
@@ -119,18 +123,20 @@ impl FaultScript {
                 found = find => found,
                 () = give_up => None,
             };
-            let Some(request) = found else { return self.note(Note::Target { target: request_target.if_unsent }) };
+            let Some(request) = found else {
+                return self.note(Note::Target { target: request_target.status_if_unsent });
+            };
             self.note(Note::Target { target: TargetStatus::Struck });
             if self.trial == Trial::RequestFails {
                 return request.fail();
             }
             self.log_hold(&request);
-            self.until_halfway(self.tick_from(now_ms()), self.profile.recover_ms()).await;
+            self.wait_until_halfway(self.first_tick_from(now_ms()), self.profile.recover_ms()).await;
             self.let_go(request);
         };
         let text = shortened(&pattern.text, MAX_SHOWN_CHARS);
         let strike = Strike::Request { phase, text, is_after_job: pattern.is_after_job };
-        tokio::join!(self.play_phase(phase, strike, sender, opened, &over), disturb).0
+        tokio::join!(self.play_phase(phase, strike, sender, checkpoint_sender, &phase_over), disturb).0
     }
 
     /// In a tick, a write is another request once its sender has paid.
@@ -139,7 +145,7 @@ impl FaultScript {
         if phase == AppPhase::Tick && request.may_write {
             let period_ms = self.profile.period_ms();
             // Without alignment, the tick is an estimate.
-            let since_ms = self.tick_from(now_ms() - period_ms + self.lead_ms() + 1) - period_ms / 2;
+            let since_ms = self.first_tick_from(now_ms() - period_ms + self.lead_ms() + 1) - period_ms / 2;
             // A job that has caught up on the tick before may end just as this one begins.
             let is_recent =
                 |job: &JobExecution| job.tick_ms >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
@@ -150,40 +156,41 @@ impl FaultScript {
         pattern
     }
 
-    /// Hands over a checkpoint when the requests of the phase begin, and cancels `over` when they end.
+    /// Hands over a checkpoint when the requests of the phase begin, and cancels `phase_over` when they end.
     async fn play_phase(
         &self,
         phase: AppPhase,
         strike: Strike,
         sender: Option<&str>,
-        opened: oneshot::Sender<Checkpoint>,
-        over: &CancellationToken,
+        checkpoint_sender: oneshot::Sender<Checkpoint>,
+        phase_over: &CancellationToken,
     ) -> Result<(), ActionError> {
-        let _over = over.clone().drop_guard();
-        let open = |names: &[String]| _ = opened.send(self.env.links.checkpoint(names));
+        let _cancel_on_return = phase_over.clone().drop_guard();
+        let open_checkpoint =
+            |replica_names: &[String]| _ = checkpoint_sender.send(self.env.links.checkpoint(replica_names));
         match phase {
             AppPhase::Tick => {
-                let tick_ms = self.just_before_tick().await?;
+                let tick_ms = self.wait_until_just_before_tick().await?;
                 self.begin_strike(strike, sender, tick_ms);
-                open(&self.names);
+                open_checkpoint(&self.replica_names);
                 sleep(self.period()).await;
             }
             AppPhase::Start => {
-                let name = &self.names[0];
+                let name = &self.replica_names[0];
                 let _permit = self.replicas.reserve_cpu(1).await;
-                let tick_ms = self.between_ticks().await?;
+                let tick_ms = self.wait_until_between_ticks().await?;
                 self.begin_strike(strike, Some(name), tick_ms);
                 self.terminate(name).await?;
-                open(std::slice::from_ref(name));
+                open_checkpoint(std::slice::from_ref(name));
                 self.start_again(name).await?;
                 // Some applications say that they are ready before they turn to the store.
                 sleep(self.period() / 5).await;
             }
             AppPhase::Takeover => {
                 let permit = self.replicas.reserve_cpu(1).await;
-                let held = self.hold(HoldPoint::Begin).await?;
+                let held = self.hold_next_job(HoldPoint::BeforeWork).await?;
                 self.begin_strike(strike, sender, held.tick);
-                open(&self.names);
+                open_checkpoint(&self.replica_names);
                 self.kill(&held.replica).await?;
                 sleep(downtime(&self.profile)).await;
                 self.start_again(&held.replica).await?;

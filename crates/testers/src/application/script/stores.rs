@@ -16,9 +16,9 @@ use crate::application::{millis, now_ms};
 
 impl FaultScript {
     pub(super) async fn restart_store(&self, store: Endpoint) -> Result<(), ActionError> {
-        let (_held, until) = self.strike_store(Strike::InJob).await?;
+        let (_held, hold_until) = self.hold_job_and_begin_strike(Strike::InJob).await?;
         self.take_store_away(store, async { sleep(downtime(&self.profile)).await }).await?;
-        sleep_until(until).await;
+        sleep_until(hold_until).await;
         Ok(())
     }
 
@@ -30,17 +30,18 @@ impl FaultScript {
         strike_try: StrikeTry,
     ) -> Result<(), ActionError> {
         let period_ms = self.profile.period_ms();
-        let tick_ms =
-            self.before_tick(if strike_try == StrikeTry::First { period_ms / 5 } else { period_ms * 3 / 5 }).await?;
+        let tick_ms = self
+            .wait_until_before_tick(if strike_try == StrikeTry::First { period_ms / 5 } else { period_ms * 3 / 5 })
+            .await?;
         self.begin_strike(Strike::AcrossTick, None, tick_ms);
         let after_ms = self.watch.inspect(witness::usual_delay_ms) + downtime(&self.profile).as_millis() as i64;
         self.take_store_away(store, sleep_until_ms(tick_ms + after_ms)).await
     }
 
     async fn take_store_away(&self, store: Endpoint, outage: impl Future<Output = ()>) -> Result<(), ActionError> {
-        let other = self.replicas.other_store().filter(|_| store == Endpoint::Other);
-        let (asked_us, gone_us) = match (other, self.trial, store) {
-            (Some(other), ..) => other.stop().await?,
+        let other_store = self.replicas.other_store().filter(|_| store == Endpoint::Other);
+        let (asked_us, gone_us) = match (other_store, self.trial, store) {
+            (Some(other_store), ..) => other_store.stop().await?,
             (None, Trial::StoreRestart, REDIS) => self.env.stores.save_and_stop(1).await?,
             _ => self.env.stores.kill(store).await?,
         };
@@ -50,8 +51,8 @@ impl FaultScript {
         self.env.begin_fault(fault.clone(), asked_us, Some(gone_us));
         outage.await;
         let since_ms = now_ms();
-        match other {
-            Some(other) => other.start().await?,
+        match other_store {
+            Some(other_store) => other_store.start().await?,
             None => self.env.stores.start(store).await?,
         }
         self.env.end_faults(|open| *open == fault);
@@ -64,10 +65,10 @@ impl FaultScript {
     }
 
     pub(super) async fn flush_redis(&self) -> Result<(), ActionError> {
-        let (_held, until) = self.strike_store(Strike::Flush).await?;
+        let (_held, hold_until) = self.hold_job_and_begin_strike(Strike::Flush).await?;
         self.wait_for_pending_replies().await;
         outsider::redis(&self.env, REDIS, &["FLUSHALL"]).await?;
-        sleep_until(until).await;
+        sleep_until(hold_until).await;
         Ok(())
     }
 
@@ -85,20 +86,20 @@ impl FaultScript {
     pub(super) async fn fail_over(&self, store: Endpoint) -> Result<(), ActionError> {
         let standby = if store == REDIS { Endpoint::RedisReplica(1) } else { Endpoint::PostgresReplica };
         let replication = action::LinkSet { replica: Vec::new(), endpoint: vec![standby] };
-        let steps_before = 2 * self.progress.lock().ticks.len() as u32;
-        self.between_ticks().await?;
+        let steps_before = 2 * self.progress.lock().struck_ticks.len() as u32;
+        self.wait_until_between_ticks().await?;
         Box::pin(actions::step(&self.env, steps_before + 1, &Action::Cut(replication))).await?;
-        let (_held, until) = self.strike_store(Strike::InJob).await?;
+        let (_held, hold_until) = self.hold_job_and_begin_strike(Strike::InJob).await?;
         self.wait_for_pending_replies().await;
         Box::pin(actions::step(&self.env, steps_before + 2, &Action::Failover(store))).await?;
-        sleep_until(until).await;
+        sleep_until(hold_until).await;
         Ok(())
     }
 
     /// Holds a job, and returns until when to keep it. The other replicas need that time to reconnect, or chance would
     /// decide whether they notice what the store has lost.
-    async fn strike_store(&self, strike: Strike) -> Result<(HeldJob, Instant), ActionError> {
-        let held = self.hold(HoldPoint::Begin).await?;
+    async fn hold_job_and_begin_strike(&self, strike: Strike) -> Result<(HeldJob, Instant), ActionError> {
+        let held = self.hold_next_job(HoldPoint::BeforeWork).await?;
         self.begin_strike(strike, None, held.tick);
         Ok((held, Instant::now() + self.period() * 3 / 4))
     }
