@@ -179,7 +179,7 @@ impl MeasuredVerdicts<'_> {
     }
 
     fn fault_names_where(&self, predicate: impl Fn(&AppVerdict) -> bool) -> Option<String> {
-        let found = self.0.iter().filter(|(_, verdict)| holds(verdict));
+        let found = self.0.iter().filter(|(_, verdict)| predicate(verdict));
         Some(join_with_and(found.map(|(trial, _)| trial.name()))).filter(|names| !names.is_empty())
     }
 

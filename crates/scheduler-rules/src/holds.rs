@@ -162,6 +162,10 @@ impl<'a> LockHold<'a> {
             (Some(other), _) => other.name == self.lock.name || request.has_succeeded() == Some(false),
         };
         !self.history.is_excerpt
-            && !self.history.requests.iter().any(|request| seqs_during_hold.contains(&request.seq) && touches(request))
+            && !self
+                .history
+                .requests
+                .iter()
+                .any(|request| seqs_during_hold.contains(&request.seq) && may_change_lock(request))
     }
 }

@@ -95,7 +95,7 @@ fn quote_request_and_reply(message: &StoreMessage) -> String {
         format!("`{}{ellipsis}`", shown.replace('`', " "))
     };
     match &message.reply {
-        Some((_, reply)) => format!("{} answered {}", code(&message.text), code(reply)),
-        None => code(&message.text),
+        Some((_, reply)) => format!("{} answered {}", as_inline_code(&message.text), as_inline_code(reply)),
+        None => as_inline_code(&message.text),
     }
 }

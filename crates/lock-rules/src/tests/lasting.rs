@@ -15,7 +15,7 @@ fn links() -> LinkSet {
     LinkSet { replica: vec!["A".into()], endpoint: vec![NODE] }
 }
 
-fn processes_to_restart(log: LogBuilder) -> LogBuilder {
+fn failing(log: LogBuilder) -> LogBuilder {
     log.step(Action::ErrorReply { links: links(), error: StoreError::Busy, nth: None, lasts: true }).error_reply("A")
 }
 
@@ -61,12 +61,12 @@ fn errors_do_not_excuse_an_endless_wait() {
     let brief = Request::Acquire { lease_ms: 2000, wait_ms: 1000, renew: false };
     let verdict = |log: LogBuilder, ms| log.polls("A", brief, ms, ERROR).verdict();
     assert_eq!(
-        verdict(processes_to_restart(LogBuilder::default()), 19_000),
+        verdict(failing(LogBuilder::default()), 19_000),
         Some((LockSymptom::ExceedsWaitLimit, LockOperation::Acquire))
     );
-    assert_eq!(verdict(processes_to_restart(LogBuilder::default()), 9000), None);
-    assert_eq!(verdict(processes_to_restart(LogBuilder::default()).cut(), 19_000), None);
-    let let_go = processes_to_restart(LogBuilder::default()).step(Action::LetGo { links: links(), what: None });
+    assert_eq!(verdict(failing(LogBuilder::default()), 9000), None);
+    assert_eq!(verdict(failing(LogBuilder::default()).cut(), 19_000), None);
+    let let_go = failing(LogBuilder::default()).step(Action::LetGo { links: links(), what: None });
     let healthy = let_go.add(Source::Runner, Kind::StepEnded { step: 1, problem: None }).sleep(2000);
     assert_eq!(verdict(healthy, 9000), Some((LockSymptom::ExceedsWaitLimit, LockOperation::Acquire)));
 }
@@ -79,7 +79,7 @@ fn a_flood_is_fast_and_sustained_and_on_a_healthy_link() {
     assert_eq!(verdict(holding(RENEWS).error_reply("A"), 200, 13), Some((LockSymptom::Floods, LockOperation::Renew)));
     assert_eq!(verdict(holding(RENEWS), 200, 23), None);
     assert_eq!(verdict(holding(RENEWS), 600, 0), None);
-    assert_eq!(verdict(processes_to_restart(holding(RENEWS)), 200, 13), None);
+    assert_eq!(verdict(failing(holding(RENEWS)), 200, 13), None);
 }
 
 #[test]

@@ -157,7 +157,7 @@ impl ProcessOutput {
             }
             let line = shortened(String::from_utf8_lossy(&bytes).trim_end(), MAX_SHOWN_CHARS);
             self.excerpt.0.lock().push(&line);
-            each(line);
+            on_line(line);
             if count % LINES_PER_PAUSE == 0 {
                 sleep(READ_PAUSE).await;
             }
