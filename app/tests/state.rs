@@ -27,7 +27,7 @@ fn audit_marks_slots_that_several_replicas_executed() {
     let run = RunProjection::of(&collision().events);
     let audit =
         rows::data_tables(&run, Some(SETTLE)).into_iter().find(|sheet| sheet.table.starts_with("audit")).unwrap();
-    let harmed = audit.rows.iter().filter(|(_, cells)| cells.last().unwrap().harm).count();
+    let harmed = audit.rows.iter().filter(|(_, cells)| cells.last().unwrap().is_violation).count();
     assert_eq!(harmed, 9, "three slots, each executed by three replicas");
 }
 
@@ -167,8 +167,8 @@ fn stored_run_shows_all_strategies_and_checks() {
     log.set(14_000.0, SetupChange { strategy: Some("redlock".into()), ..SetupChange::default() });
     log.set(15_000.0, SetupChange { guard: Some(vec![]), lease_ms: Some(900), ..SetupChange::default() });
     let run = RunProjection::of(&log.events);
-    assert_eq!(listed(&run.history), "none, then pg-lease, then guard max-seen, then redlock, then guard none");
-    assert_eq!(setup_periods(&log.events), run.history);
+    assert_eq!(listed(&run.setup_periods), "none, then pg-lease, then guard max-seen, then redlock, then guard none");
+    assert_eq!(setup_periods(&log.events), run.setup_periods);
     let html = page(&log);
     assert!(
         html.contains("No lock, then Database lease, then Redlock") && html.contains("token, then No check"),

@@ -69,7 +69,7 @@ impl Chip {
     fn class_and_title(self) -> (&'static str, String) {
         match self {
             Chip::Tick(outcome) => (outcome.name(), outcome.title().to_owned()),
-            Chip::PaidTimes(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.counted(payments)),
+            Chip::PaidTimes(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.title_with_payments(payments)),
             Chip::PaidUpTo(payments) => ("twice oc-long", TickOutcome::paid_up_to(payments)),
             Chip::NextSkipped => ("skips", "Skips next".to_owned()),
             Chip::Inconclusive => ("unsure", "Inconclusive".to_owned()),

@@ -198,14 +198,14 @@ impl StageConfig {
 mod tests {
     use std::collections::BTreeSet;
 
-    use domain::strategy::{FIRST_VIEW, info};
+    use domain::strategy::{SHOWN_BY_DEFAULT, info};
 
     use super::*;
 
     /// Walks every path of the real machine, and moves through the outline alongside.
     #[test]
     fn each_real_transition_follows_an_arrow_or_stays_put() {
-        for strategy in &FIRST_VIEW[1..] {
+        for strategy in &SHOWN_BY_DEFAULT[1..] {
             let outline = MachineOutline::of(strategy).unwrap();
             let transitions = info(strategy).unwrap().transitions;
             assert!(outline.states.len() <= 7, "{strategy}");

@@ -95,8 +95,8 @@ pub async fn grade_with_progress(
         Err(error) => Graded::LabFailed { why: format!("grading failed: {error}") },
     };
     let folder = lab.data_dir().root();
-    match (graded, disk::full(folder)) {
-        (Graded::LabFailed { why }, _) => Graded::LabFailed { why: disk::explained(why, folder) },
+    match (graded, disk::full_disk_message(folder)) {
+        (Graded::LabFailed { why }, _) => Graded::LabFailed { why: disk::with_low_space_hint(why, folder) },
         (Graded::Failed(_) | Graded::YourError(_), Some(why)) => Graded::LabFailed { why },
         (graded, _) => graded,
     }

@@ -71,7 +71,8 @@ impl AppAdvice {
             ));
         }
         let mut notes = notes(verdicts, &measured);
-        if !profile.store.of_the_lab().is_empty() && !Trial::THOROUGH.iter().any(|trial| verdicts.contains_key(trial)) {
+        if !profile.store.lab_managed().is_empty() && !Trial::THOROUGH.iter().any(|trial| verdicts.contains_key(trial))
+        {
             notes.push(TRY_THOROUGH_NOTE.to_owned());
         }
         notes.extend((replicas > 1).then(|| SHARED_HOST_NOTE.to_owned()));

@@ -251,10 +251,10 @@ impl History {
             &Note::SlowRestart { ref name, took_ms, planned_ms } => {
                 self.slow_restarts.push(SlowRestart { name: name.clone(), took_ms, planned_ms, at_ms });
             }
-            Note::Called { attempt, naming, has_idempotency_key, key_number } => {
+            Note::Called { attempt, naming, has_idempotency_key, idempotency_key_id } => {
                 let tracked = self.attempts.entry(attempt.clone()).or_default();
                 tracked.called = Some((*naming, *has_idempotency_key));
-                tracked.idempotency_key_id = *key_number;
+                tracked.idempotency_key_id = *idempotency_key_id;
             }
             Note::Watching => self.judging_began_us = Some(at_us),
             Note::Healed => self.healed_ms = Some(at_ms),
@@ -312,7 +312,7 @@ impl History {
             Some(JobExecution {
                 replica: &id.replica,
                 tick_ms: slot.fire_ms,
-                item: item::of(slot),
+                item: item::of_slot(slot),
                 began_ms: self.wall_ms(entered.at_us),
                 ended_ms: tracked.attempt.left_us().map(|at_us| self.wall_ms(at_us)).or(gone_ms),
                 paid_ms: &tracked.paid_ms,
@@ -491,6 +491,6 @@ impl History {
 
     fn has_due_items(&self, tick: i64) -> bool {
         let paid = || self.payments.iter().filter(|payment| payment.slot.fire_ms == tick);
-        self.due_items.iter().all(|due| paid().any(|payment| item::of(&payment.slot) == Some(due)))
+        self.due_items.iter().all(|due| paid().any(|payment| item::of_slot(&payment.slot) == Some(due)))
     }
 }

@@ -118,7 +118,7 @@ pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan>
             profile.store.endpoints().flat_map(both_strikes).collect()
         }
         Trial::StoreEmptied => vec![StrikePlan::RestartStore(Endpoint::Redis(1)), StrikePlan::FlushRedis],
-        Trial::Failover => profile.store.of_the_lab().endpoints().map(StrikePlan::FailOver).collect(),
+        Trial::Failover => profile.store.lab_managed().endpoints().map(StrikePlan::FailOver).collect(),
         Trial::RollingRestart => {
             let at_ticks = [BeforeTick::ComesUp, BeforeTick::IsLaunched].into_iter().flat_map(restarts);
             let late = (!profile.is_aligned).then_some(StrikePlan::LateRollingRestart);

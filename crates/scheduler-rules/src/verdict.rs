@@ -196,8 +196,8 @@ impl AppVerdict {
         );
         let reason = match trial {
             _ if (needs_store || needs_lab_store) && store.is_empty() => "The application has no store.",
-            _ if needs_lab_store && store.of_the_lab().is_empty() => "This fault needs the lab's Postgres or Redis.",
-            Trial::StoreEmptied if store.of_the_lab().is_empty() => "This fault needs the lab's Redis.",
+            _ if needs_lab_store && store.lab_managed().is_empty() => "This fault needs the lab's Postgres or Redis.",
+            Trial::StoreEmptied if store.lab_managed().is_empty() => "This fault needs the lab's Redis.",
             Trial::StoreEmptied if !store.contains(Store::Redis) => "Postgres keeps its data in a restart.",
             Trial::SlowStart | Trial::LateTimer | Trial::Race if replicas < 2 => "This fault needs a second replica.",
             Trial::LateTimer | Trial::Race if !profile.is_aligned => "This fault needs a job that follows the clock.",

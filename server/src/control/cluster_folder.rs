@@ -8,7 +8,7 @@ use std::{fs, io};
 use engine::data_dir::DataDir;
 use engine::error::LabError;
 use engine::stores::user::{check_reachable, owner_of};
-use engine::stores::{StoreStartError, at, write_secret};
+use engine::stores::{StoreStartError, with_path, write_secret};
 use engine::warden::User;
 
 /// Postgres names a database's folder after its object id. The databases that `initdb` creates have lower ids.
@@ -75,7 +75,7 @@ impl ClusterFolder {
         }
         let mut names = (1..u32::MAX).map(|number| self.root.with_file_name(format!("cluster-unfinished-{number}")));
         let new_path = names.find(|name| !name.exists()).unwrap_or_default();
-        at(&self.root, fs::rename(&self.root, &new_path))?;
+        with_path(&self.root, fs::rename(&self.root, &new_path))?;
         tracing::warn!(
             "an earlier start did not finish creating the database; its files are now in {}",
             new_path.display()
@@ -96,7 +96,7 @@ impl ClusterFolder {
         let file = self.password_file();
         // If the old file exists and stays, writing the new one reports that.
         _ = fs::remove_file(&file);
-        at(&file, write_secret(&file, password))
+        with_path(&file, write_secret(&file, password))
     }
 }
 

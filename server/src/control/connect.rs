@@ -29,9 +29,13 @@ pub(super) async fn connect(variable: &'static str, url: &str) -> Result<(PgConn
     };
     match timeout(CONNECT_TIMEOUT, connecting).await {
         Ok(Ok(connection)) => Ok((connection, options)),
-        Ok(Err(error)) if is_about_tls(&error, &options) => Err(address::wrong(variable, url, error, TLS_ADVICE)),
-        Ok(Err(error)) => Err(address::no_answer(variable, url, error)),
-        Err(_) => Err(address::no_answer(variable, url, format_args!("it did not answer within {CONNECT_TIMEOUT:?}"))),
+        Ok(Err(error)) if is_about_tls(&error, &options) => {
+            Err(address::config_error(variable, url, error, TLS_ADVICE))
+        }
+        Ok(Err(error)) => Err(address::connection_error(variable, url, error)),
+        Err(_) => {
+            Err(address::connection_error(variable, url, format_args!("it did not answer within {CONNECT_TIMEOUT:?}")))
+        }
     }
 }
 

@@ -100,7 +100,8 @@ impl Control {
     async fn in_database(variable: &'static str, url: String) -> Result<Control, LabError> {
         let (connection, options) = connect::connect(variable, &url).await?;
         connection.close().await?;
-        let pool = open_pool_and_migrate(options).await.map_err(|error| address::no_answer(variable, &url, error))?;
+        let pool =
+            open_pool_and_migrate(options).await.map_err(|error| address::connection_error(variable, &url, error))?;
         Ok(Control { pool, private_postgres: None, place: Place::Database { variable, url } })
     }
 

@@ -128,7 +128,7 @@ async fn with_connection<T, F: Future<Output = sqlx::Result<T>>>(
 ) -> Result<T, LabError> {
     let (connection, _) = connect(variable, url).await?;
     match timeout(CONNECT_TIMEOUT, action(connection)).await {
-        Ok(answer) => answer.map_err(|error| address::no_answer(variable, url, error)),
+        Ok(answer) => answer.map_err(|error| address::connection_error(variable, url, error)),
         Err(_) => Err(LabError::Silent { what: format!("the database in {variable}"), limit: CONNECT_TIMEOUT }),
     }
 }

@@ -199,7 +199,7 @@ async fn limit_idle_body(request: Request) -> Request {
 
 /// The health check: looks at the disk, pings the lab's own database, and reports the number of live sessions.
 async fn health(State(app): State<App>) -> Response {
-    let detail = match engine::disk::short(app.lab.data_dir().root()) {
+    let detail = match engine::disk::low_space_message(app.lab.data_dir().root()) {
         Some(shortage) => format!("The lab cannot start a run, because {shortage}."),
         None => match app.archive.ping().await {
             Ok(()) => return format!("ok\nlive sessions: {}\n", app.sessions.count()).into_response(),

@@ -67,7 +67,7 @@ pub(super) async fn name_full_disk(State(app): State<App>, request: Request, nex
     if status != StatusCode::INTERNAL_SERVER_ERROR {
         return response;
     }
-    let Some(shortage) = disk::short(app.lab.data_dir().root()) else { return response };
+    let Some(shortage) = disk::low_space_message(app.lab.data_dir().root()) else { return response };
     let (title, detail) = ("The disk is full", format!("The lab could not handle this request, because {shortage}."));
     if wants_html {
         pages::refused(status, title, detail, Blame::Lab)

@@ -32,7 +32,7 @@ pub(super) async fn close(live: &LiveSession, shared: &Shared, reason: IdleReaso
     // The place counts as free from here on, so that no second lab is closed for the same visitor.
     live.close_token.cancel();
     let move_list = live.move_list().await;
-    let is_by_hand = [&move_list.from, &live.setup()].iter().all(|setup| setup.gated != Gated::No);
+    let is_by_hand = [&move_list.initial_setup, &live.setup()].iter().all(|setup| setup.gated != Gated::No);
     let move_count = if is_by_hand { move_list.undoable() } else { 0 };
     let incident = live.log().page(0, 1).first().and_then(|event| match &event.kind {
         Kind::Began { name, .. } => Incident::named(name),
@@ -53,11 +53,11 @@ impl Sessions {
         let Some(mut idle_lab) = idle_lab.filter(|idle_lab| idle_lab.run == run && idle_lab.end.moves > 0) else {
             return Ok(None);
         };
-        let (opening, moves) = idle_lab.move_list.moves.split_at(idle_lab.move_list.opening);
+        let (opening, moves) = idle_lab.move_list.moves.split_at(idle_lab.move_list.opening_len);
 
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: idle_lab.incident };
         let opening = opening.iter().map(|listed_move| listed_move.action.clone()).collect();
-        let live = self.open_session(owner, purpose, idle_lab.move_list.from.clone(), opening, None).await?;
+        let live = self.open_session(owner, purpose, idle_lab.move_list.initial_setup.clone(), opening, None).await?;
 
         let replay_started_at = Instant::now();
         for listed_move in moves {

@@ -227,7 +227,7 @@ impl Sessions {
         self.0
             .lab
             .missing_capabilities()
-            .of_run(setup, actions)
+            .needed_by_run(setup, actions)
             .map_or(Ok(()), |lack| Err(OpenError::Lacking(lack.text())))
     }
 

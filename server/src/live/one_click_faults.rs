@@ -110,7 +110,7 @@ impl LiveSession {
                 .then_some(())
         };
         self.env().state_watch.until(HOLDER_TIMEOUT, others_are_done).await;
-        self.env().state().fired.insert(schedule.to_owned(), slot.clone());
+        self.env().state().latest_fired_slots.insert(schedule.to_owned(), slot.clone());
         self.fire_on_running_replicas(schedule, true).await?;
         Ok(slot)
     }

@@ -132,7 +132,7 @@ impl LiveSession {
             tag: None,
             script,
             setup,
-            pairs: BTreeSet::new(),
+            replicated_nodes: BTreeSet::new(),
             live: true,
         };
         let chosen = match purpose {
@@ -226,7 +226,7 @@ impl LiveSession {
             self.perform(ListedMove::now(action), None).await?;
         }
         let mut history = self.history.lock().await;
-        history.player.move_list.opening = history.player.move_list.moves.len();
+        history.player.move_list.opening_len = history.player.move_list.moves.len();
         self.publish_summary(MoveSummary::of(&history.player.move_list, None));
         history.player.wait_for(&self.env(), &StartCondition::Replies).await
     }

@@ -246,7 +246,7 @@ impl MatrixBoard {
             strategies: rows.iter().take(1).flat_map(|row| &row.cells).map(|cell| cell.name.strategy.clone()).collect(),
             score: results.score(),
             unfinished: results.pending.len(),
-            begun_among_more: begun_extra_cells.collect::<BTreeSet<_>>().len(),
+            tried_extra_cells: begun_extra_cells.collect::<BTreeSet<_>>().len(),
             explanation: String::new(),
             timeline: None,
             position: selected.and_then(|job| self.queue.position(learner, job.key())),

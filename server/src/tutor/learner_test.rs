@@ -64,7 +64,7 @@ pub(super) fn form(learner_test: &LearnerTest) -> TestForm {
         gap: radio_group(gap, &FAULT_POINTS, learner_test.point),
         promise: radio_group(promise, &ASSERTIONS, learner_test.assertion),
         lines: config.lines,
-        below: FAULT_POINTS.iter().map(|point| point.value.before).collect(),
+        below: FAULT_POINTS.iter().map(|point| point.value.next_line).collect(),
         file: learner_test.file(),
     }
 }

@@ -198,7 +198,7 @@ async fn a_solution_fails_without_its_cause() {
 async fn the_partition_does_no_harm_without_its_cut() {
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
-    for strategy in &domain::strategy::FIRST_VIEW[1..] {
+    for strategy in &domain::strategy::SHOWN_BY_DEFAULT[1..] {
         let setup = Setup { strategy: (*strategy).into(), retry: true, ..Setup::by_hand() };
         let script = scenario::incident::script(Incident::NetworkPartition, &setup).unwrap();
         assert_eq!(outcome(&lab, &without(Factor::Cut, script)).await, TickOutcome::Once, "{strategy}");

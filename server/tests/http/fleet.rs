@@ -3,7 +3,7 @@
 use app::run::state::{RunProjection, controls};
 use domain::event::Kind;
 use domain::incident::Incident;
-use domain::strategy::FIRST_VIEW;
+use domain::strategy::SHOWN_BY_DEFAULT;
 use film::{Film, Frame, Tally};
 use serde_json::{Value, json};
 
@@ -206,7 +206,7 @@ fn some_incidents_end_with_twelve_as_with_two() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn every_incident_ends_with_twelve_as_with_two() {
-    compare(FIRST_VIEW[1..].iter().flat_map(|lock| Incident::ALL.map(|incident| (*lock, incident))));
+    compare(SHOWN_BY_DEFAULT[1..].iter().flat_map(|lock| Incident::ALL.map(|incident| (*lock, incident))));
 }
 
 /// The outcome, its notes and the payers must be the same, and the film of twelve about as long.

@@ -65,7 +65,7 @@ fn choices(entries: Vec<MenuItem>) -> Vec<Start> {
 /// Makes a choice, and checks that the server refuses it exactly if the page has marked it. Returns that mark.
 fn choose(learner: &Learner, choice: &Start) -> Option<MissingCapability> {
     let before = lab_page(learner);
-    let lack = choice.lack(&before.state.setup, &before.lacks);
+    let lack = choice.missing_capability(&before.state.setup, &before.lacks);
     let answer = start(learner, choice);
     assert_eq!(answer.status, if lack.is_some() { 409 } else { 201 }, "{choice:?}: {}", answer.body);
     if let Some(lack) = lack {

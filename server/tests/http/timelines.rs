@@ -18,7 +18,8 @@ const SAMPLE: usize = 8;
 fn check_incidents(part: Part) {
     let served = Served::start();
     let learner = Learner::new(&served);
-    let all = Incident::ALL.into_iter().flat_map(|incident| domain::strategy::FIRST_VIEW.map(|lock| (incident, lock)));
+    let all =
+        Incident::ALL.into_iter().flat_map(|incident| domain::strategy::SHOWN_BY_DEFAULT.map(|lock| (incident, lock)));
     let possible =
         all.filter(|(incident, lock)| Setup { strategy: (*lock).into(), ..Setup::by_hand() }.allows(*incident));
     let mut problems = Vec::new();

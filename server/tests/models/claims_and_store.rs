@@ -194,7 +194,7 @@ fn claim_statements_do_the_same_in_the_model_and_in_postgres() {
 fn row_lock_statements() -> impl Strategy<Value = RowLockStatement> {
     let verbs = vec![
         RowLockAction::Ensure,
-        RowLockAction::Begin { repeatable: false, bound_ms: None },
+        RowLockAction::Begin { repeatable: false, idle_limit_ms: None },
         RowLockAction::Acquire { waits: false },
         RowLockAction::Acquire { waits: false },
         RowLockAction::Confirm,

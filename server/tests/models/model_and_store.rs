@@ -44,8 +44,8 @@ fn statements() -> impl Strategy<Value = LeaseStatement> {
             };
             let checks_owner = name == CommandName::Acquire || variant != Some("no-owner-check");
             let token = checks_owner.then(|| Token(token.to_owned()));
-            let replica_clock = (variant == Some("replica-clock")).then_some(hours * HOUR_MS as i64);
-            LeaseStatement { action, text, lock: lock.to_owned(), token, replica_clock }
+            let replica_clock_ahead_ms = (variant == Some("replica-clock")).then_some(hours * HOUR_MS as i64);
+            LeaseStatement { action, text, lock: lock.to_owned(), token, replica_clock_ahead_ms }
         })
 }
 
@@ -71,7 +71,7 @@ async fn on_postgres(postgres: &mut PgConnection, statement: &LeaseStatement) ->
 }
 
 fn wall_clock(statement: &LeaseStatement) -> DateTime<Utc> {
-    Utc::now() + TimeDelta::milliseconds(statement.replica_clock.unwrap_or(0))
+    Utc::now() + TimeDelta::milliseconds(statement.replica_clock_ahead_ms.unwrap_or(0))
 }
 
 type Rows = BTreeMap<String, (Option<String>, String, Option<u64>)>;

@@ -316,7 +316,7 @@ fn pick<T>(random: &mut StdRng, mut choices: Vec<T>) -> T {
 }
 
 fn from_menu(random: &mut StdRng, mut entries: Vec<MenuItem>) -> Action {
-    let silent = entries.iter().find(|entry| entry.kind == MenuItemKind::Unavailable && entry.how.is_empty());
+    let silent = entries.iter().find(|entry| entry.kind == MenuItemKind::Unavailable && entry.note.is_empty());
     assert_eq!(silent, None, "a disabled entry says why");
     entries.retain(|entry| !matches!(entry.kind, MenuItemKind::Unavailable | MenuItemKind::Divider));
     match pick(random, entries).kind {

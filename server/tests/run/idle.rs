@@ -15,13 +15,13 @@ use super::common::{data_dir, lab, until};
 use super::count;
 
 async fn with_one_lab(test: impl AsyncFnOnce(&Sessions)) {
-    with_memory(Limits::default().remembered, test).await;
+    with_memory(Limits::default().retention, test).await;
 }
 
-async fn with_memory(remembered: Duration, test: impl AsyncFnOnce(&Sessions)) {
+async fn with_memory(retention: Duration, test: impl AsyncFnOnce(&Sessions)) {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let limits = Limits { unwatched: Duration::ZERO, remembered, ..Limits::with_labs(1) };
+    let limits = Limits { unwatched_timeout: Duration::ZERO, retention, ..Limits::with_labs(1) };
     let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), limits);
     test(&sessions).await;
     sessions.close_all().await;

@@ -104,7 +104,7 @@ async fn changes_of_redis_keys_are_logged() {
         title: "A key is set and expires".to_owned(),
         tag: None,
         script: String::new(),
-        pairs: Default::default(),
+        replicated_nodes: Default::default(),
         setup: Setup { strategy: "redlock".into(), ..Setup::default() },
         live: false,
     };

@@ -129,7 +129,7 @@ async fn a_step_of_a_working_replica_is_refused_at_once() {
 async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let limits = Limits { sessions: 1, unwatched: Duration::from_secs(2), ..Limits::default() };
+    let limits = Limits { sessions: 1, unwatched_timeout: Duration::from_secs(2), ..Limits::default() };
     let (sessions, archive) = sessions(&lab, limits);
     let live = sessions.open_with(OWNER, quiet()).await.unwrap();
     let watching = live.watch();
@@ -138,7 +138,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
     let full = sessions.open_with("learner-2", quiet()).await.err().unwrap();
     assert!(matches!(full, OpenError::InLine { position: 1 }));
 
-    tokio::time::sleep(limits.unwatched * 2).await;
+    tokio::time::sleep(limits.unwatched_timeout * 2).await;
     assert!(!live.is_over(), "the session is open while a page shows it");
     drop(watching);
     until("the lab is free", || sessions.wait_in_queue("learner-2") == 0).await;
@@ -162,7 +162,7 @@ async fn a_session_without_an_open_page_is_closed_and_another_can_be_opened() {
 async fn a_long_session_continues_in_a_new_log_segment() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let (sessions, archive) = sessions(&lab, Limits { segment: 400, ..Limits::default() });
+    let (sessions, archive) = sessions(&lab, Limits { max_segment_events: 400, ..Limits::default() });
     let live = sessions.open_with(OWNER, quiet()).await.unwrap();
     let _watching = live.watch();
     let (first, first_id) = (live.log(), live.id());
@@ -255,7 +255,8 @@ async fn an_idle_lab_pauses_and_a_closed_one_continues_with_its_setup() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let soon = Duration::from_secs(1);
-    let (sessions, _) = sessions(&lab, Limits { inactive: soon, abandoned: soon, ..Limits::default() });
+    let (sessions, _) =
+        sessions(&lab, Limits { inactivity_timeout: soon, abandoned_timeout: soon, ..Limits::default() });
     let setup = Setup { strategy: "pg-lease".into(), lease_ms: 4321, cron: true, ..quiet() };
     let live = sessions.open_with(OWNER, setup.clone()).await.unwrap();
     let watching = live.watch();

@@ -151,14 +151,14 @@ async fn rows_whose_notification_was_lost_are_logged_once_after_a_reconnect() {
         tag: None,
         script: String::new(),
         setup: Setup::default(),
-        pairs: BTreeSet::new(),
+        replicated_nodes: BTreeSet::new(),
         live: false,
     };
     let env = Environment::open(&lab, plan, lab.new_reservation()).await.unwrap();
     let pool = sqlx::PgPool::connect_with(env.arena.postgres_options()).await.unwrap();
     for (statements, logged) in [(INSERTS, 1), (LOSE_NOTICES, 1), (INSERTS, 1), (DISCONNECT, 2)] {
         sqlx::raw_sql(statements).execute(&pool).await.unwrap();
-        env.observer.flush_notices().await.unwrap();
+        env.observer.flush_notifications().await.unwrap();
         let events = env.recorder.log().after(0);
         assert_eq!(count(&events, |kind| matches!(kind, Kind::EffectSettled { .. })), logged, "{statements}");
         assert_eq!(count(&events, |kind| matches!(kind, Kind::Audited { .. })), logged, "{statements}");

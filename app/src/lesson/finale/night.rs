@@ -10,7 +10,7 @@ use crate::stage::controls::Controls;
 use crate::stage::player::{AnimationPlayer, PlayMode};
 use crate::stage::remote::Remote;
 use crate::stage::{Stage, ViewChoice};
-use crate::timeline::{TimelineControl, below_stage, of_tracks};
+use crate::timeline::{TimelineControl, below_stage, timelines_for_tracks};
 use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, outcome, reactive};
@@ -56,7 +56,7 @@ fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
         <section class="panel stage" aria-label="The run">
             {night_links(page)}
             <Stage player view />
-            {below_stage(of_tracks(player), Signal::default(), TimelineControl::of_tracks(player, false))}
+            {below_stage(timelines_for_tracks(player), Signal::default(), TimelineControl::of_tracks(player, false))}
             <Controls player is_complete=true run view />
         </section>
     }

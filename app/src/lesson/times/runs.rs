@@ -78,13 +78,15 @@ fn body(status: TimesRunStatus) -> AnyView {
 
 fn chip(finding: TimesFinding) -> AnyView {
     match finding {
-        TimesFinding::EveryTickOnce => Chip::Tick(TickOutcome::Once).titled("Every tick paid once".to_owned()),
-        TimesFinding::OutlastsLock => Chip::Tick(TickOutcome::Overlap).titled("The run outlasts its lock".to_owned()),
+        TimesFinding::EveryTickOnce => Chip::Tick(TickOutcome::Once).view_with_label("Every tick paid once".to_owned()),
+        TimesFinding::OutlastsLock => {
+            Chip::Tick(TickOutcome::Overlap).view_with_label("The run outlasts its lock".to_owned())
+        }
         TimesFinding::PaidTwice => Chip::Tick(TickOutcome::Twice).view(),
-        TimesFinding::Overlap => Chip::Tick(TickOutcome::Overlap).titled("Two runs overlap".to_owned()),
-        TimesFinding::TickLost => Chip::Tick(TickOutcome::Never).titled("The crashed tick is lost".to_owned()),
+        TimesFinding::Overlap => Chip::Tick(TickOutcome::Overlap).view_with_label("Two runs overlap".to_owned()),
+        TimesFinding::TickLost => Chip::Tick(TickOutcome::Never).view_with_label("The crashed tick is lost".to_owned()),
         TimesFinding::Skipped(count) => {
-            Chip::NextSkipped.titled(format!("{} skipped", timeline::ticks(count as usize, "later")))
+            Chip::NextSkipped.view_with_label(format!("{} skipped", timeline::ticks(count as usize, "later")))
         }
     }
 }

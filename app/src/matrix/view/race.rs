@@ -70,10 +70,10 @@ fn describe_run(state: MatrixState, track: usize, strategy: &str) -> RunDescript
     };
     RunDescription {
         title: lock_title(strategy),
-        why: (reactive(why), reactive(watch_alone_link)).into_any(),
+        explanation: (reactive(why), reactive(watch_alone_link)).into_any(),
         result: result.into_any(),
         class: Signal::default(),
-        look: Signal::default(),
+        highlighted: Signal::default(),
     }
 }
 

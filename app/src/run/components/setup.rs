@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use domain::capability::MissingCapability;
 use domain::setup::{Gated, Handler, Setup, SetupChange};
-use domain::strategy::FIRST_VIEW;
+use domain::strategy::SHOWN_BY_DEFAULT;
 use film::{lock_title, strategy_title};
 use leptos::prelude::*;
 
@@ -71,11 +71,11 @@ fn segment_button(state: ViewState, title: &str, field: [&str; 2], start: Start,
 
 fn lock_buttons(state: ViewState) -> AnyView {
     let is_chosen = move |name: &str| state.setup.read().strategy == name.into();
-    let main_lock_buttons = FIRST_VIEW.map(|name| {
+    let main_lock_buttons = SHOWN_BY_DEFAULT.map(|name| {
         let title = strategy_title(name).unwrap_or(name);
         segment_button(state, title, ["strategy", name], Start::lock(name), Signal::derive(move || is_chosen(name)))
     });
-    let is_other = move || !FIRST_VIEW.into_iter().any(is_chosen);
+    let is_other = move || !SHOWN_BY_DEFAULT.into_iter().any(is_chosen);
     let title = move || if is_other() { lock_title(&state.setup.read().strategy) } else { "More".to_owned() };
     view! {
         <form class="seg" class:lab-other=is_other method="post" action="/lab">

@@ -79,8 +79,8 @@ impl SeekableLog {
                 refused_step = Some(step);
                 false
             }
-            Kind::StepBegan { step: step @ 1.., action } => refused_step != Some(step) && !action.is_time(),
-            Kind::TimePassed { action } => !action.is_time(),
+            Kind::StepBegan { step: step @ 1.., action } => refused_step != Some(step) && !action.only_passes_time(),
+            Kind::TimePassed { action } => !action.only_passes_time(),
             _ => false,
         });
         let earliest_action = actions.nth(count.checked_sub(1)?)?;

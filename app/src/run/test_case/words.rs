@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use course::homework::sql::{LOOK, WRITE, plain_text};
+use course::homework::sql::{AFTER_READ_GATE, BEFORE_WRITE_GATE, plain_text};
 use course::homework::test_case::ExerciseSettings;
 use course::homework::trace;
 use domain::action::{Action, Wait};
@@ -70,8 +70,8 @@ fn session_step(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -
         ("send", _) if fields.contains_key("own") => {
             (StepVerb::Run, StepKind::Request, trace::note(field("sql")).unwrap_or(field("sql")))
         }
-        ("send", LOOK) => (StepVerb::RunUntilRead, StepKind::Request, run_description),
-        ("send", WRITE) => (StepVerb::RunUntilWrite, StepKind::Request, run_description),
+        ("send", AFTER_READ_GATE) => (StepVerb::RunUntilRead, StepKind::Request, run_description),
+        ("send", BEFORE_WRITE_GATE) => (StepVerb::RunUntilWrite, StepKind::Request, run_description),
         ("send" | "submit", _) => (StepVerb::Run, StepKind::Request, run_description),
         _ => (StepVerb::Set, StepKind::Session, set_description.as_str()),
     };

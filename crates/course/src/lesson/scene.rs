@@ -140,7 +140,7 @@ pub(super) fn takeover_ms(film: &Film) -> Option<u64> {
 pub fn payments(_: &Film, record: &RunRecord) -> SceneResult {
     let Some(summary) = record.verdict().summary() else { return SceneResult::default() };
     SceneResult {
-        words: summary.outcome.counted(summary.times.unwrap_or_default()).to_lowercase(),
+        words: summary.outcome.title_with_payments(summary.times.unwrap_or_default()).to_lowercase(),
         note: summary.details().join(", "),
         is_harm: !summary.outcome.is_good(),
         outcome: Some(summary),

@@ -41,7 +41,7 @@ use crate::error::LabError;
 use crate::link::Upstream;
 use crate::protocol::control::{PostgresLogin, RedisLogin, RedisUser};
 use crate::stores::coordinators::admin::Admin;
-use crate::stores::{at, log_file, private_folder, reader, redis_node, redis_sandbox};
+use crate::stores::{log_file, private_folder, reader, redis_node, redis_sandbox, with_path};
 use crate::warden::{User, Warden};
 use embedded::EmbeddedStores;
 use replica::ReplicaProcess;
@@ -355,7 +355,7 @@ impl Arena {
         // Without a checkpoint, each copy would replay the log.
         sqlx::query("checkpoint").execute(&mut self.connect_postgres().await?).await?;
         postgres.close().await?;
-        Ok(at(folder, fs::rename(self.folder.join(embedded::POSTGRES), folder.join("cluster")))?)
+        Ok(with_path(folder, fs::rename(self.folder.join(embedded::POSTGRES), folder.join("cluster")))?)
     }
 
     /// Ends all processes and removes the folder. Only the first call has an effect.
@@ -381,7 +381,7 @@ async fn end(replicas: replica::ReplicaProcesses, stores: Arc<ArenaStores>, fold
         ArenaStores::Shared(shared) if !shared.close().await => return,
         ArenaStores::Shared(_) => {}
     }
-    let removed = tokio::task::spawn_blocking(move || at(&folder, fs::remove_dir_all(&folder))).await;
+    let removed = tokio::task::spawn_blocking(move || with_path(&folder, fs::remove_dir_all(&folder))).await;
     if let Ok(Err(error)) = removed {
         tracing::warn!(%error, "a run's temporary folder could not be removed");
     }

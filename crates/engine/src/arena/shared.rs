@@ -245,7 +245,7 @@ impl SharedStores {
         let name = format!("{NAME_PREFIX}{:016x}", rand::random::<u64>());
         let name_file: PathBuf = folder.join(DATABASE_NAME_FILE);
         // Record the database name before creating anything, so that the next lab can clean up after a crash midway.
-        crate::stores::at(&name_file, fs::write(&name_file, &name))?;
+        crate::stores::with_path(&name_file, fs::write(&name_file, &name))?;
         let key_prefix = format!("{name}:");
         let password = format!("{:032x}", rand::random::<u128>());
         let reader = reader_of(&name);

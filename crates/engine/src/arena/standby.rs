@@ -15,7 +15,7 @@ use super::process::ManagedStore;
 use crate::error::LabError;
 use crate::stores::cluster::{Cluster, DATABASE, PostgresLauncher, SUPERUSER, write_private};
 use crate::stores::sockets::Sockets;
-use crate::stores::{at, private_folder};
+use crate::stores::{private_folder, with_path};
 
 /// Subfolders of an arena's folder.
 pub(crate) const STANDBY: &str = "standby";
@@ -78,12 +78,12 @@ impl Standby {
         let data = &self.primary.data;
         let start_bank = || async {
             let (cluster, sockets) = self.new_cluster(BANK)?;
-            at(data, fs::rename(data, &cluster.data))?;
+            with_path(data, fs::rename(data, &cluster.data))?;
             self.run(cluster, sockets).await
         };
         let bank = self.bank.get_or_try_init(start_bank).await?;
         remove_if_there(data)?;
-        at(data, fs::rename(&standby.cluster.data, data))?;
+        with_path(data, fs::rename(&standby.cluster.data, data))?;
         Ok(bank.cluster.superuser(DATABASE))
     }
 
@@ -121,7 +121,7 @@ impl Standby {
 
 fn remove_if_there(folder: &Path) -> Result<(), LabError> {
     if folder.exists() {
-        at(folder, fs::remove_dir_all(folder))?;
+        with_path(folder, fs::remove_dir_all(folder))?;
     }
     Ok(())
 }

@@ -135,7 +135,7 @@ impl Settler {
         sink_state: SinkState,
     ) -> (BankReply, Option<LockedEpoch<'_>>) {
         let other_guards: Vec<Guard> = guards.iter().copied().filter(|guard| *guard != Guard::CurrentEpoch).collect();
-        if let Some(rejected_by) = guard::rejects(&other_guards, settlement.epoch, &sink_state) {
+        if let Some(rejected_by) = guard::first_rejecting(&other_guards, settlement.epoch, &sink_state) {
             return (BankReply::Rejected { rejected_by }, None);
         }
         if !guards.contains(&Guard::CurrentEpoch) {
@@ -150,7 +150,7 @@ impl Settler {
             }
         };
         let sink_state = SinkState { current_epoch: locked_epoch.epoch, ..sink_state };
-        let reply = match guard::rejects(&[Guard::CurrentEpoch], settlement.epoch, &sink_state) {
+        let reply = match guard::first_rejecting(&[Guard::CurrentEpoch], settlement.epoch, &sink_state) {
             Some(rejected_by) => BankReply::Rejected { rejected_by },
             None => BankReply::Accepted { accepted: true, nth: 0 },
         };

@@ -88,7 +88,7 @@ impl ListedMove {
     pub fn listed(action: Action) -> ListedMove {
         let condition = match action {
             Action::PassTime { .. } => StartCondition::Now,
-            _ if action.is_time() => StartCondition::Time,
+            _ if action.only_passes_time() => StartCondition::Time,
             _ => StartCondition::Replies,
         };
         ListedMove { action, condition }
@@ -231,7 +231,7 @@ pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), A
         text.push_str(&format!("\n[[step]]\n{}\n", expand_to_toml_step(entry)));
     }
     let scenario = Scenario::parse(&text).map_err(AddressError::Invalid)?;
-    let count = scenario.steps.iter().filter(|step| !step.action.is_time()).count();
+    let count = scenario.steps.iter().filter(|step| !step.action.only_passes_time()).count();
     if count > MAX_MOVES {
         return Err(AddressError::MoveCount(count));
     }

@@ -199,7 +199,7 @@ fn check_lock_at_least(scenario: &Scenario) -> Result<(), MinimumError> {
 fn nodes_with_replica(scenario: &Scenario) -> BTreeSet<u8> {
     let nodes_of_action = |action: &Action| match action {
         Action::Failover(Endpoint::Redis(node)) => vec![*node],
-        _ => action.links().map_or_else(Vec::new, |links| links.pairs().collect()),
+        _ => action.links().map_or_else(Vec::new, |links| links.replicated_redis_nodes().collect()),
     };
     scenario.steps.iter().flat_map(|step| nodes_of_action(&step.action)).collect()
 }

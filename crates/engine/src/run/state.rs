@@ -298,7 +298,7 @@ impl RunState {
             }
             Kind::TimeRepeated { ms } => {
                 for attempt in self.replicas.values_mut().flat_map(|replica| replica.attempts.values_mut()) {
-                    attempt.progress.age(event.at_us, *ms);
+                    attempt.progress.apply_time_skip(event.at_us, *ms);
                     attempt.works_until_us =
                         attempt.works_until_us.map(|us| us.saturating_sub(ms.saturating_mul(1000)));
                 }

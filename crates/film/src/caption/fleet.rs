@@ -129,6 +129,6 @@ fn repeated_payment_clause(frame: &Frame) -> String {
     let Some(latest) = frame.bank.accepted().last() else { return String::new() };
     match frame.bank.accepted().filter(|payment| payment.tick == latest.tick).count() as u32 {
         1 => String::new(),
-        count => format!(", so this tick is now {}", TickOutcome::Twice.counted(count).to_lowercase()),
+        count => format!(", so this tick is now {}", TickOutcome::Twice.title_with_payments(count).to_lowercase()),
     }
 }

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::stores::sockets::Sockets;
-use engine::stores::{at, private_folder};
+use engine::stores::{private_folder, with_path};
 
 /// The folder of a sandbox. It is removed on drop.
 struct SandboxFolder {
@@ -47,7 +47,7 @@ impl SandboxFolder {
 
 impl Drop for SandboxFolder {
     fn drop(&mut self) {
-        if let Err(error) = at(&self.path, std::fs::remove_dir_all(&self.path)) {
+        if let Err(error) = with_path(&self.path, std::fs::remove_dir_all(&self.path)) {
             tracing::warn!(%error, "the folder of a sandbox could not be removed");
         }
     }

@@ -192,9 +192,9 @@ fn an_overlap_is_blamed_on_the_key_only_if_the_jobs_had_different_ones() {
         let mut log = named(Trial::Pause, &[20.0]);
         log.job("B", 20.0, 20.0..45.0, JobEnd::Cancelled).job("A", 20.0, 32.0..33.0, JobEnd::Pays);
         for (number, (.., kind)) in log.events.iter_mut().enumerate() {
-            if let Kind::Application { note: Note::Called { has_idempotency_key, key_number, .. } } = kind {
+            if let Kind::Application { note: Note::Called { has_idempotency_key, idempotency_key_id, .. } } = kind {
                 *has_idempotency_key = has_keys;
-                *key_number = has_keys.then_some(number);
+                *idempotency_key_id = has_keys.then_some(number);
             }
         }
         log

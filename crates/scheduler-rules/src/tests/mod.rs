@@ -150,7 +150,7 @@ impl LogBuilder {
         let slot = |tick_s| Slot { schedule: lock(), fire_ms: ms(tick_s) };
         let has_idempotency_key = job_end == JobEnd::Refused;
         let naming = (self.naming)(ms(tick_s));
-        let called = Note::Called { attempt: attempt.clone(), naming, has_idempotency_key, key_number: None };
+        let called = Note::Called { attempt: attempt.clone(), naming, has_idempotency_key, idempotency_key_id: None };
         let begin = [
             Kind::SlotDue { attempt: attempt.clone(), slot: slot(tick_s), lock: lock(), by_timer: true },
             Kind::Application { note: called },

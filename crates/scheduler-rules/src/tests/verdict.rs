@@ -93,9 +93,11 @@ fn a_former_holder_that_stops_in_time_passes_only_with_the_same_idempotency_key(
         let mut log = named(Trial::Pause, &[20.0]);
         log.job("B", 20.0, 20.0..45.0, JobEnd::Cancelled).job("A", 20.0, 32.0..33.0, JobEnd::Pays);
         for (_, _, kind) in &mut log.events {
-            if let Kind::Application { note: Note::Called { attempt, has_idempotency_key, key_number, .. } } = kind {
-                *key_number = if attempt.replica == "A" { of_a } else { of_b };
-                *has_idempotency_key = key_number.is_some();
+            if let Kind::Application { note: Note::Called { attempt, has_idempotency_key, idempotency_key_id, .. } } =
+                kind
+            {
+                *idempotency_key_id = if attempt.replica == "A" { of_a } else { of_b };
+                *has_idempotency_key = idempotency_key_id.is_some();
             }
         }
         log.verdict().outcome.unwrap().outcome.name()

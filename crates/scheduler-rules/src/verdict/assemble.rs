@@ -246,7 +246,7 @@ fn all_paid_sentence(run: &JudgedRun, blame: &StrikeBlame) -> String {
         return "No disturbed request did harm of its own.".to_owned();
     }
     let ticks: BTreeSet<i64> = run.results.iter().map(|result| result.slot.fire_ms).collect();
-    let has_items = run.results.iter().any(|result| item::of(&result.slot).is_some());
+    let has_items = run.results.iter().any(|result| item::of_slot(&result.slot).is_some());
     format!("Each {}of {} ticks was paid once.", if has_items { "item " } else { "" }, ticks.len())
 }
 

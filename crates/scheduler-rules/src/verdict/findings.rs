@@ -237,7 +237,7 @@ impl<'a> JudgedRun<'a> {
 
     /// A job without an item has also begun the items of its tick, if jobs name them only when they pay.
     fn begun_by(&self, slot: &Slot) -> Option<&JobExecution<'a>> {
-        let item = item::of(slot);
+        let item = item::of_slot(slot);
         let item = item.filter(|_| self.jobs.iter().any(|job| job.item == item));
         self.jobs.iter().find(|job| job.tick_ms == slot.fire_ms && job.item == item)
     }
@@ -267,7 +267,7 @@ impl<'a> JudgedRun<'a> {
         let began: Vec<i64> = self.jobs.iter().map(|job| job.began_ms).collect();
         let mut gaps = self.gaps_between(&began, "no job began");
         for due in &self.history.due_items {
-            let paid = self.history.payments.iter().filter(|payment| item::of(&payment.slot) == Some(due));
+            let paid = self.history.payments.iter().filter(|payment| item::of_slot(&payment.slot) == Some(due));
             let ends = began.first().into_iter().chain(began.last()).copied();
             let times: BTreeSet<i64> =
                 paid.filter_map(|payment| Some(self.job_of(payment)?.began_ms)).chain(ends).collect();

@@ -12,7 +12,7 @@
 
 use domain::action::Direction;
 use domain::event::CommandName;
-use domain::guard::{SinkState, rejects};
+use domain::guard::{SinkState, first_rejecting};
 use domain::ids::{AttemptId, Endpoint};
 use domain::machine::Outcome;
 use domain::setup::{Handler, Setup};
@@ -252,7 +252,7 @@ where
         };
         for (sink, guard) in world.sinks.iter_mut().zip(GUARDS) {
             let seen = SinkState { highest_epoch: sink.highest_epoch, current_epoch, effects_of_slot: sink.effects };
-            if rejects(guard.as_slice(), epoch, &seen).is_none() {
+            if first_rejecting(guard.as_slice(), epoch, &seen).is_none() {
                 sink.effects += 1;
                 sink.highest_epoch = sink.highest_epoch.max(epoch);
                 sink.stale += u32::from(stale);

@@ -112,8 +112,8 @@ impl PgLeaseCommands {
         match (self.host_token.is_some(), self.replica_clock_ahead_ms.is_some()) {
             (false, false) => ACQUIRE,
             (false, true) => ACQUIRE_REPLICA,
-            (true, false) => OR_SAME_TOKEN,
-            (true, true) => OR_SAME_TOKEN_REPLICA,
+            (true, false) => ACQUIRE_REENTRANT,
+            (true, true) => ACQUIRE_REENTRANT_REPLICA,
         }
     }
 

@@ -3,7 +3,7 @@
 //! replica works, waits or is paused.
 
 use domain::event::CommandName;
-use domain::guard::{SinkState, rejects};
+use domain::guard::{SinkState, first_rejecting};
 use domain::ids::{At, Gate, Slot, Token};
 use domain::setup::Setup;
 use domain::strategy::LockAt;
@@ -177,7 +177,7 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
         let paid_slot = self.world.replicas[replica_index].taken_slot.clone().unwrap_or_else(|| slot(self.slot));
         let current_epoch = S::Op::epoch(&self.world.store, &S::info().scope.lock_of(&paid_slot));
         let sink_state = SinkState { highest_epoch: self.highest_epoch, current_epoch, effects_of_slot: self.payments };
-        let (answer, activity) = match rejects(&rules.setup.guard, epoch, &sink_state) {
+        let (answer, activity) = match first_rejecting(&rules.setup.guard, epoch, &sink_state) {
             _ if is_in_session && !self.has_session(replica_index) => {
                 (EffectAnswer::Unknown, ScriptActivity::CannotPay)
             }

@@ -197,7 +197,7 @@ impl Application {
             tag: None,
             script: String::new(),
             setup,
-            pairs: BTreeSet::new(),
+            replicated_nodes: BTreeSet::new(),
             live: false,
         }
     }

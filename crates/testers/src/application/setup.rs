@@ -17,7 +17,7 @@ use engine::run::environment::Environment;
 use engine::run::log::Recorder;
 use engine::starts::StartPriority;
 use engine::stores::template::copy_tree;
-use engine::stores::{at, private_folder};
+use engine::stores::{private_folder, with_path};
 use sqlx::{AssertSqlSafe, ConnectOptions};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -95,7 +95,7 @@ impl PreparedStores {
 
     async fn save_store_data(&self, arena: &Arena) -> Result<(), LabError> {
         redis::cmd("SAVE").query_async::<()>(&mut arena.connect_redis(1).await?).await?;
-        at(&self.folder, fs::copy(redis_dump_path(arena)?, self.folder.join(REDIS_DUMP_FILE)))?;
+        with_path(&self.folder, fs::copy(redis_dump_path(arena)?, self.folder.join(REDIS_DUMP_FILE)))?;
         arena.keep_postgres(&self.folder).await
     }
 

@@ -130,7 +130,7 @@ mod tests {
 
     /// The outcomes of the incidents under the locks of the first view, with and without Retry.
     fn incident_table() -> String {
-        let names = domain::strategy::FIRST_VIEW;
+        let names = domain::strategy::SHOWN_BY_DEFAULT;
         let mut table = format!("| | {} |\n|---|{}\n", names.join(" | "), "---|".repeat(names.len()));
         for incident in domain::incident::Incident::ALL {
             let outcome =

@@ -48,7 +48,7 @@ impl LiveSession {
     pub(in crate::live) async fn close_for_restart(&self) {
         self.close_token.cancel();
         let mut history = self.history.lock().await;
-        let opening_move_count = history.player.move_list.opening;
+        let opening_move_count = history.player.move_list.opening_len;
         history.should_store = opening_move_count == 0 || history.player.step as usize > opening_move_count;
         drop(history);
         self.close_as(CloseReason::Replaced).await;

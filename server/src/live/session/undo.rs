@@ -31,7 +31,7 @@ impl LiveSession {
         }
         let move_list = history.player.move_list.clone();
         let (first_undone, remaining_moves) =
-            move_list.before(count).ok_or_else(|| ActionError::bad_undo_count(move_list.undoable()))?;
+            move_list.split_before_undo(count).ok_or_else(|| ActionError::bad_undo_count(move_list.undoable()))?;
         let to_undo_error = |error: ActionError| match error {
             ActionError::Lab(_) => error,
             _ => ActionError::NotUndone(error.to_string()),
@@ -135,7 +135,7 @@ impl LiveSession {
     ) -> Result<(), ActionError> {
         let shared = self.shared.upgrade().ok_or(ActionError::Ended)?;
         let old_env = self.env();
-        let new_env = old_env.open_again(&shared.lab, player.move_list.from.clone(), connections).await?;
+        let new_env = old_env.open_again(&shared.lab, player.move_list.initial_setup.clone(), connections).await?;
         let repeated =
             self.close_token.run_until_cancelled(Box::pin(player.repeat(&new_env, moves, end_condition))).await;
         match repeated.unwrap_or(Err(ActionError::Ended)) {

@@ -69,7 +69,7 @@ async fn the_short_route() {
 async fn main_locks_of_the_lab() {
     let mut walk = LayoutCheck::begin().await;
     walk.learner.to_lab(&walk.lab).await;
-    for strategy in domain::strategy::FIRST_VIEW {
+    for strategy in domain::strategy::SHOWN_BY_DEFAULT {
         let start = json!({ "set": { "strategy": strategy } }).to_string();
         walk.learner.fetched("/api/lab/start", "POST", &start).await;
         walk.learner.to_lab(&walk.lab).await;
@@ -264,10 +264,10 @@ impl LayoutCheck {
             None if scene.picture == PictureKind::Test => self.click("[name=test][value=run]").await,
             None => self.click(".dock [name=open]").await,
         }
-        if scene.key.is_some() || scene.strike.is_some() {
+        if scene.key_question.is_some() || scene.strike_label.is_some() {
             self.learner.skip_to("stop").await;
             self.look(&format!("{name}-stop")).await;
-            if let Some(question) = &scene.key {
+            if let Some(question) = &scene.key_question {
                 self.wrong_answers(name, question).await;
             }
             self.click(".dock :is([name=skip], [name=go_on])").await;

@@ -40,8 +40,9 @@ const EVIDENCE: [(&str, &str, &str); 20] = [
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
-    let with_axe =
-        scene.key.is_some() || scene.picture != PictureKind::Stages || ["partition", "race"].contains(&&*scene.id);
+    let with_axe = scene.key_question.is_some()
+        || scene.picture != PictureKind::Stages
+        || ["partition", "race"].contains(&&*scene.id);
     learner.wait_for_phase("predict").await;
     learner.wait_for(".dock .lede").await;
     learner.inspect(&name("predict"), with_axe).await;
@@ -55,12 +56,12 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         None => learner.submit("open", &scene.runs[0].script).await,
     }
     learner.wait_for("[data-moment]:not([data-moment=keep], [data-moment=predict])").await;
-    if let Some(strike) = &scene.strike {
+    if let Some(strike) = &scene.strike_label {
         learner.skip_to("stop").await;
         learner.inspect(&name("stop"), true).await;
         learner.press(strike).await;
         learner.wait_for(".scene-layout:not([data-moment=stop])").await;
-    } else if let Some(key) = &scene.key {
+    } else if let Some(key) = &scene.key_question {
         learner.until("the picture is paused", PAUSE).await;
         learner.press_selector(".st-next").await;
         learner.inspect(&name("watch"), with_axe).await;

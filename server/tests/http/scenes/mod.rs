@@ -64,7 +64,7 @@ fn play_run(learner: &Learner, step: u8, scene: &SceneData, script: &str) -> Lea
             Ok(run) => {
                 assert_eq!(
                     has_stopped,
-                    scene.key.is_some() || scene.strike.is_some(),
+                    scene.key_question.is_some() || scene.strike_label.is_some(),
                     "{} stops for its question",
                     scene.id
                 );

@@ -40,7 +40,7 @@ impl TestClient {
     fn fail(&self, word: &'static str, error: StoreError) {
         let mut checkpoint = self.links.checkpoint_on(A, self.store).unwrap();
         tokio::spawn(async move {
-            let request = checkpoint.find(|request| request.text.contains(word) && request.can_get(error)).await;
+            let request = checkpoint.find(|request| request.text.contains(word) && request.can_fail_with(error)).await;
             request.unwrap().answer_with(error);
         });
     }

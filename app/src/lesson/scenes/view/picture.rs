@@ -13,7 +13,7 @@ use crate::stage::controls::Controls;
 use crate::stage::run_status::RunStatus;
 use crate::stage::{MachineKind, Stage, StageExtent, StageView, ViewChoice};
 use crate::timeline::comparison::{RunDescription, comparison};
-use crate::timeline::{TimelineControl, below_stage, of_tracks};
+use crate::timeline::{TimelineControl, below_stage, timelines_for_tracks};
 use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn picture(state: SceneState) -> AnyView {
@@ -61,7 +61,8 @@ fn stage_panel(state: SceneState, track_count: usize) -> AnyView {
         PictureKind::SchedulerMap => scheduler_map::tick_path(state),
         PictureKind::Flow => view! { <Stage player view extent=StageExtent::Flow /> }.into_any(),
         _ if track_count <= 1 => {
-            let timeline = below_stage(of_tracks(player), Signal::default(), TimelineControl::of_tracks(player, true));
+            let timeline =
+                below_stage(timelines_for_tracks(player), Signal::default(), TimelineControl::of_tracks(player, true));
             view! { <Stage player view highlighted=highlighted />{timeline} }.into_any()
         }
         PictureKind::LockPlacements => scheduler_map::lock_positions(state, view, highlighted),
@@ -126,10 +127,10 @@ pub(super) fn timelines(
         };
         RunDescription {
             title,
-            why: (above, reactive(why)).into_any(),
+            explanation: (above, reactive(why)).into_any(),
             result: beside,
             class: Signal::derive(class),
-            look,
+            highlighted: look,
         }
     };
     comparison(player, view, expanded_track, runs(state).map(run).collect())

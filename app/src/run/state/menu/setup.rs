@@ -55,11 +55,11 @@ impl Start {
     /// Why the server will refuse this choice.
     pub fn missing_capability(&self, setup: &Setup, missing: &MissingCapabilities) -> Option<MissingCapability> {
         if let Start::Incident(incident) = self {
-            return missing.of_incident(setup, *incident);
+            return missing.needed_by_incident(setup, *incident);
         }
         let mut changed = setup.clone();
         self.preview(&mut changed);
-        missing.of_setup(&changed)
+        missing.needed_by_setup(&changed)
     }
 
     /// Changes a set-up as the server will, so that the controls can show a choice at once.
@@ -78,13 +78,13 @@ fn start_item(label: &str, note: &str, start: Start) -> MenuItem {
 }
 
 pub(super) fn all_locks(setup: &Setup) -> Vec<MenuItem> {
-    let first = strategy::FIRST_VIEW.map(|name| start_item(&lock_title(&name.into()), "", Start::lock(name)));
+    let first = strategy::SHOWN_BY_DEFAULT.map(|name| start_item(&lock_title(&name.into()), "", Start::lock(name)));
     first.into_iter().chain([DIVIDER, submenu("More locks", more_locks(setup))]).collect()
 }
 
 pub(super) fn more_locks(setup: &Setup) -> Vec<MenuItem> {
     let title = |info: &strategy::StrategyInfo| lock_title(&info.name.into());
-    let others = strategy::ALL.iter().filter(|info| !strategy::FIRST_VIEW.contains(&info.name));
+    let others = strategy::ALL.iter().filter(|info| !strategy::SHOWN_BY_DEFAULT.contains(&info.name));
     let mut items: Vec<MenuItem> =
         others.map(|info| start_item(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();
     if let Some(info) = strategy::info(&setup.strategy.strategy).filter(|info| !info.variants.is_empty()) {

@@ -29,7 +29,7 @@ pub(super) fn run(
                 log_fault();
                 request.answer_with(error);
             }
-            while is_persistent && let Some(request) = checkpoint.find(|request| request.can_get(error)).await {
+            while is_persistent && let Some(request) = checkpoint.find(|request| request.can_fail_with(error)).await {
                 request.answer_with(error);
             }
         });
@@ -43,5 +43,5 @@ async fn request_to_fail(checkpoint: &mut Checkpoint, error: StoreError, nth: Op
     for _ in 1..nth.unwrap_or(1) {
         checkpoint.find(|_| true).await?;
     }
-    checkpoint.find(|request| request.can_get(error) && (nth.is_some() || request.may_write)).await
+    checkpoint.find(|request| request.can_fail_with(error) && (nth.is_some() || request.may_write)).await
 }

@@ -108,7 +108,7 @@ async fn start_standbys(env: &Environment, links: &LinkSet) -> Result<(), Action
     if links.endpoint.contains(&Endpoint::PostgresReplica) {
         postgres_pair::ensure_started(env).await?;
     }
-    for node in links.pairs() {
+    for node in links.replicated_redis_nodes() {
         redis_pair::ensure_started(env, node).await?;
     }
     Ok(())

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use domain::action::{Role, RoleStep};
 use domain::machine::LockState;
-use domain::role::{Roles, lease_over_us};
+use domain::role::{Roles, lease_end_us};
 use domain::strategy;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -75,7 +75,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
     let holding_attempts = || roles.attempts(replica).filter(|(_, progress)| progress.held_us().is_some());
     if !has_lease {
         let lease_end_us =
-            holding_attempts().filter_map(|(_, progress)| lease_over_us(progress, &setup)).max().unwrap_or(0);
+            holding_attempts().filter_map(|(_, progress)| lease_end_us(progress, &setup)).max().unwrap_or(0);
         let left = Duration::from_micros(lease_end_us.saturating_sub(now_us()));
         sleep(left.min(Duration::from_millis(limit_ms))).await;
         return Ok(());
@@ -98,7 +98,7 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
 pub(super) fn why_locked_out(env: &Environment, name: &str) -> Option<String> {
     let roles = current_roles(env);
     let (attempt, progress) = roles.active_attempt(name, None)?;
-    let holder = roles.holder_before(attempt)?;
+    let holder = roles.blocking_holder(attempt)?;
     let (holder, lock) = (&holder.replica, progress.lock.as_ref()?);
     Some(format!("{name} was kept out of the critical section: {holder} has the lock {lock}"))
 }

@@ -13,7 +13,7 @@ use domain::action::{Action, Advance, Fire, Milestone, Role, RoleStep, Wait};
 use domain::event::{CommandName, Event, Kind, LoggedWhy, Why};
 use domain::ids::{AttemptId, Gate, Slot};
 use domain::machine::LockState;
-use domain::role::{Roles, lease_over_us};
+use domain::role::{Roles, lease_end_us};
 use domain::setup::{Gated, Setup, SetupChange};
 use scenario::LIMIT_MS;
 
@@ -238,7 +238,7 @@ impl StepWriter<'_> {
             let setup = self.setup.of_replica(name);
             self.roles.attempts(name).filter_map(move |(attempt, progress)| {
                 let expiry_us =
-                    lease_over_us(progress, &setup).filter(|expiry_us| (since_us..at_us).contains(expiry_us))?;
+                    lease_end_us(progress, &setup).filter(|expiry_us| (since_us..at_us).contains(expiry_us))?;
                 let was_hit = self.assigned_roles.get(name) == Some(&Some(attempt.clone()));
                 Some((was_hit, expiry_us, name))
             })

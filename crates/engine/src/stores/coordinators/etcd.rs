@@ -82,7 +82,7 @@ impl EtcdClient {
     }
 
     /// Sends a lock strategy's command, written as an API path and an optional JSON body. For the syntax, see
-    /// [`CommandLanguage::Etcd`](strategies::Language::Etcd).
+    /// [`CommandLanguage::Etcd`](strategies::CommandLanguage::Etcd).
     pub async fn execute(&mut self, text: &str, params: &[Param]) -> io::Result<Reply> {
         let (path, body) = text.split_once(' ').unwrap_or((text, "{}"));
         let answer = self.post(path, serde_json::from_str(body)?, params).await?;

@@ -151,7 +151,7 @@ fn cause_in_items(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
 
 fn unknown_item(run: &JudgedRun) -> Option<CauseEvidence> {
     let due = &run.history.due_items;
-    let paid: BTreeSet<&str> = run.history.payments.iter().filter_map(|payment| item::of(&payment.slot)).collect();
+    let paid: BTreeSet<&str> = run.history.payments.iter().filter_map(|payment| item::of_slot(&payment.slot)).collect();
     let unknown = due.iter().find(|name| !paid.contains(name.as_str()))?;
     let mut sentence = format!("`items` lists `{unknown}`, which the job never paid.");
     let unlisted = paid.into_iter().filter(|name| due.iter().all(|due| due != name));

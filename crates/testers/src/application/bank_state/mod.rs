@@ -474,14 +474,14 @@ impl BankState {
 }
 
 impl TrackedJob {
-    fn called_note(&self, key_number: Option<usize>) -> Note {
-        let has_idempotency_key = key_number.is_some();
-        Note::Called { attempt: self.attempt.clone(), naming: self.naming, has_idempotency_key, key_number }
+    fn called_note(&self, idempotency_key_id: Option<usize>) -> Note {
+        let has_idempotency_key = idempotency_key_id.is_some();
+        Note::Called { attempt: self.attempt.clone(), naming: self.naming, has_idempotency_key, idempotency_key_id }
     }
 
     /// What a payment of this job is for, if it names `item`.
     fn slot_of(&self, item: Option<&str>) -> Result<Slot, CallError> {
-        match (item::of(&self.slot), item) {
+        match (item::of_slot(&self.slot), item) {
             (Some(own), Some(item)) if own != item => Err(CallError::Request(
                 "the job began with another `item`. To pay several items in one job, name none in /begin".to_owned(),
             )),

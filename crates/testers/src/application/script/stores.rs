@@ -73,7 +73,7 @@ impl FaultScript {
     }
 
     pub(super) async fn start_standbys(&self) -> Result<(), ActionError> {
-        for store in self.profile.store.of_the_lab().endpoints() {
+        for store in self.profile.store.lab_managed().endpoints() {
             match store {
                 REDIS => redis_pair::ensure_started(&self.env, 1).await?,
                 _ => postgres_pair::ensure_started(&self.env).await?,
