@@ -1,4 +1,4 @@
-//! Renders icons by name. Every page includes the SVG symbols through `page::frame`.
+//! Renders icons by name. Every page includes the SVG symbols through `ui::frame`.
 
 use leptos::prelude::*;
 

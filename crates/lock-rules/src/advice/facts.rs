@@ -8,7 +8,6 @@ const MAX_QUOTED_CHARS: usize = 100;
 
 impl BreachContext<'_> {
     /// The sentence that states the evidence for `advice`. `None` if the log lacks the request that it would quote.
-
     pub(super) fn fact(&self, advice: LockAdvice) -> Option<String> {
         let operation = self.breach.operation.name();
         let fact = match advice {
