@@ -126,6 +126,7 @@ pub enum Input {
         reply: Reply,
     },
     /// The timer requested by [`Strategy::next_timer`] has fired.
+    #[strum(serialize = "tick")] // The name in event logs.
     Timer,
     /// The attempt has entered its critical section, and the handler is working.
     Entered { attempt: AttemptId },
