@@ -41,7 +41,7 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     lab.signal(nix::sys::signal::Signal::SIGTERM);
     lab.process.wait().unwrap();
     one.press_selector(".scene-tab[value=both]").await;
-    one.wait_for_text(".puzzle [role=alert]", "not answer").await;
+    one.wait_for_text(".puzzle [role=alert]", "not responding").await;
     lab.start_again();
     one.wait_for(".puzzle:not(:has([role=alert]))").await;
     one.wait_for_text(".scene-tab[value=atomic]", "Solved").await;

@@ -39,7 +39,7 @@ fn intro(facts: Vec<(String, String)>) -> AnyView {
         <header class="mx-intro">
             <div class="grow">
                 <h1>"How do real schedulers pay?"</h1>
-                <p>"Each cell comes from a real run. A fault may be injected several times, and you see the worst outcome."</p>
+                <p>"Each cell comes from a real run. A fault may strike several times, and you see the worst outcome."</p>
             </div>
             <dl class="run-facts">{facts.collect_view()}</dl>
             <a class="btn" href="/app">"Test your own application"</a>

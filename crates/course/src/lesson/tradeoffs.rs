@@ -35,8 +35,8 @@ pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
 pub const WITH_RETRY: &str = "Now only the claim loses a tick. The others pay twice more often, but a bank can ignore a \
     repeat, and it can’t make up for a payment that never comes.";
-pub const CAPTION: &str = "The bank checks nothing, and the row lock has a limit of 30 minutes. In a failover, the \
-    store’s standby takes over without having heard of A’s lock. Dashed outcomes have a caveat.";
+pub const CAPTION: &str = "The bank checks nothing, and the row lock has a 30-minute limit. In a failover, the \
+    store’s standby takes over without knowing about A’s lock. Dashed outcomes have a caveat.";
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
 
@@ -89,7 +89,7 @@ pub const LOCKS: [LockTradeoffs; 6] = [
     LockTradeoffs {
         strategy: "redlock",
         needs: "Five independent Redis nodes",
-        costs: "The same wait, and five times as many commands.",
+        costs: "The same wait, and five times the commands.",
         used_by: "Redisson, which has deprecated it.",
         caveats: &[(Incident::StoreRestarts, ONE_NODE_CAVEAT), (Incident::StoreFailsOver, ONE_NODE_CAVEAT)],
         retry_caveats: &[],

@@ -64,7 +64,7 @@ async fn run_own_test(one: &Learner, strategy: &str, outcome: &str) {
     // Two runs can have the same outcome, so also wait until the page links to a new run.
     let over = format!(
         "const of = document.getElementById('l-own'), run = of.querySelector('a')?.getAttribute('href');
-         return of.textContent.includes('Under {strategy}: {outcome}') && run !== window.ownRun && (window.ownRun = run, true)"
+         return of.textContent.includes('With {strategy}: {outcome}') && run !== window.ownRun && (window.ownRun = run, true)"
     );
     one.until_within(MEASURE_LIMIT, &format!("{strategy}: {outcome}"), &over).await;
 }
