@@ -8,7 +8,7 @@
 //! | [`lease`], [`optimistic`], [`pay`], [`fence`], [`claim`], [`rescue`] | exercises that run in a sandbox's Postgres |
 //! | [`your_lock`] | the learner's three scripts in real replicas |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
-//! | [`test_case`] | test cases: the steps that a submission is run through |
+//! | [`test_case`](mod@test_case) | test cases: the steps that a submission is run through |
 //! | [`conditions`] | the time zones, values and races that these test cases share |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`trace`] | the grader's statements and times in words |

@@ -25,7 +25,7 @@ pub fn align_to_tenth() -> CaseStep {
     CaseStep::Sql(with_note(SQL, "waits until the clock is just past a tenth of a second"))
 }
 
-/// The steps of a test case that must run within [`WINDOW_US`], and the times at which they ran.
+/// The steps of a test case that must run within `WINDOW_US`, and the times at which they ran.
 pub struct TimingWindow {
     /// The index of the step [`align_to_tenth`], and of the steps that must follow it promptly.
     pub steps: Range<usize>,
