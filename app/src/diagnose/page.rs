@@ -229,8 +229,11 @@ fn reasons(answers: &Answers, pattern: &AnswerPattern) -> AnyView {
         }
         (!items.is_empty()).then(|| view! { <div><dt>{heading}</dt>{items}</div> })
     };
-    let rows =
-        [row("Typical of it", Fit::Typical), row("Also fits", Fit::Plausible), row("Counts against it", Fit::Unlikely)];
+    let rows = [
+        row("Points to it", Fit::Typical),
+        row("Also fits", Fit::Plausible),
+        row("Points away from it", Fit::Unlikely),
+    ];
     if rows.iter().all(Option::is_none) {
         return view! { <p class="ink2">"Your answers say nothing about this cause, but it is a common one."</p> }
             .into_any();

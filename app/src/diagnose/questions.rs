@@ -189,7 +189,7 @@ static PROCESS: QuestionText = QuestionText {
 
 static GAP: QuestionText = QuestionText {
     name: "gap",
-    topic: "Apart",
+    topic: "Gap",
     title: "How far apart did the two runs begin?",
     hint: "If there were more than two, take the first two.",
     choices: &[
@@ -352,7 +352,7 @@ static BEFORE: QuestionText = QuestionText {
     hint: "If it recurs, pick what is usually true.",
     choices: &[
         choice(Deployed, "deployment", "A deployment or quick restart", "Down for a minute or two at most"),
-        choice(Outage, "outage", "Longer downtime or sleep", "For whatever reason, even a deployment"),
+        choice(Outage, "outage", "Longer downtime or sleep", "For any reason, including a slow deployment"),
         choice(Crashed, "crash", "A crash or an exception", "A run failed, or a process died or was evicted"),
         choice(StoreTrouble, "store", "Store or network trouble", "A restart, a failover, or slow or lost requests"),
         choice(

@@ -278,7 +278,7 @@ impl LuaRun<'_> {
                 }
                 Err(CaseError::Mistake(Mistake {
                     message: format!(
-                        "your script did not end within {} s, so look for an endless loop: a script can never wait \
+                        "your script did not finish within {} s. Look for an endless loop. A script cannot wait \
                          for another replica, because Redis serves nobody else while it runs",
                         SCRIPT_TIMEOUT.as_secs()
                     ),

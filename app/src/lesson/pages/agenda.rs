@@ -61,7 +61,7 @@ fn short_route_offer() -> AnyView {
     view! {
         "If you’re short of time, "
         <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the {}-minute route", short_route::MINUTES)}</a>
-        ": you see the collision, add a retry, break the lease, and fix the job."
+        ": you see the collision, add an idempotency key and a retry, break the lease, and fix the job."
     }
     .into_any()
 }

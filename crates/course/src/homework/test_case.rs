@@ -31,7 +31,7 @@ impl TestCase {
     }
 
     pub fn random(seed: u64, steps: Vec<CaseStep>) -> TestCase {
-        TestCase::new(format!("seed-{seed}"), "a random series", steps).with_condition(Condition::Random)
+        TestCase::new(format!("seed-{seed}"), "a random sequence", steps).with_condition(Condition::Random)
     }
 
     #[must_use]

@@ -148,7 +148,7 @@ pub fn grade(text: &str) -> Graded {
     }
     let details = format!(
         "Checked for {case_count} combinations of nodes (3 to 9), grants, leases (10 ms to 60 s) and elapsed \
-         times, and {RANDOM_CASE_COUNT} random series of delays with a dead node. Every submission is checked with the \
+         times, and {RANDOM_CASE_COUNT} random sequences of delays with a dead node. Every submission is checked with the \
          same numbers."
     );
     Graded::Passed { case_count, score: None, details: Some(details), nights: Vec::new() }

@@ -36,7 +36,7 @@ impl Goal {
 
     pub fn title(self) -> &'static str {
         match self {
-            Goal::NeverTwice => "Pay no night twice",
+            Goal::NeverTwice => "Never pay twice",
             Goal::NeverUnpaid => "Leave no night unpaid, and pay the long job once",
             Goal::ExactlyOnce => "Pay every night exactly once",
             Goal::Free => "Pay every night exactly once, with the lock on",

@@ -78,7 +78,7 @@ impl Review {
             }
             (true, true) => {
                 "The lock saves work, the retry makes sure that the tick is paid, and the key makes a repeat harmless. \
-                 The job that we ship checks its done mark inside the lock on every run, which is stronger."
+                 Our example job goes further: on every run, it checks the done mark inside the lock."
             }
             (false, false) => "Each replica has its own timer, and neither knows of the other. Turn on a switch.",
             _ if is_twice(Incident::LongJob) => {
