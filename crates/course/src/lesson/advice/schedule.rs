@@ -110,12 +110,11 @@ impl CronSchedule {
         (1..=366).any(|day| self.zone.offset_s(now_ms + day * DAY_MS) != self.zone.offset_s(now_ms))
     }
 
-    /// The shortest time between two ticks, if it is a matter of minutes. Such gaps show within the first two rounds of
-    /// seconds or minutes.
+    /// The shortest time between two of the first ticks, without clock changes. These ticks cover two rounds of seconds
+    /// or minutes, or else two years.
     pub(super) fn shortest_gap_ms(&self) -> Option<i64> {
-        let [second, minute, ..] = &self.fields;
-        let hourly = Timetable::in_dialect(&format!("{second} {minute} * * * *"), "UTC", self.dialect).ok()?;
-        let ticks: Vec<i64> = hourly.times_after(0).take(121).collect();
+        let timetable = Timetable::in_dialect(&self.fields.join(" "), "UTC", self.dialect).ok()?;
+        let ticks: Vec<i64> = timetable.times_after(0).take(121).take_while(|ms| *ms < 2 * 366 * DAY_MS).collect();
         ticks.windows(2).map(|pair| pair[1] - pair[0]).min()
     }
 }
@@ -172,6 +171,22 @@ mod tests {
         assert_eq!(ticks(TickSource::Helper, "2027-03-28"), ["03:00:00 +02:00"]);
         assert_eq!(ticks(TickSource::Helper, "2027-10-31"), ["02:30:00 +02:00"]);
         assert_eq!(["2027-03-28", "2027-10-31"].map(|day| ticks(TickSource::Spring, day).len()), [0, 2]);
+    }
+
+    #[test]
+    fn the_shortest_gap_follows_all_fields() {
+        for (cron, minutes) in [
+            ("0 */5 * * * *", Some(5)),
+            ("0 0,58 * * * *", Some(2)),
+            ("0 0,58 2 * * *", Some(58)),
+            ("0 0 2,20 * * *", Some(6 * 60)),
+            ("0 2 * * MON-FRI", Some(24 * 60)),
+            ("@weekly", Some(7 * 24 * 60)),
+            ("0 0 2 29 2 *", None),
+        ] {
+            let gap_ms = CronSchedule::read(cron, "Europe/Berlin").unwrap().shortest_gap_ms();
+            assert_eq!(gap_ms.map(|ms| ms / 60_000), minutes, "{cron}");
+        }
     }
 
     #[test]
