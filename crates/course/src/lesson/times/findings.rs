@@ -72,7 +72,7 @@ impl RunPlan {
                 format!(
                     "The run takes {work}, and `lockAtLeastFor` keeps the lock for {at_least}, which ends before the next tick."
                 )
-            } else if work_ms > at_most_ms {
+            } else if work_ms >= at_most_ms {
                 format!(
                     "The renewals extend `lockAtMostFor` over the whole run of {work}, which ends before the next \
                      tick."

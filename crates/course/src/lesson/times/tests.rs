@@ -105,6 +105,7 @@ fn the_sentence_names_the_number_behind_the_result() {
         (TimesCase::Slowest, "", "`lockAtMostFor` ends the lock after 14 min"),
         (TimesCase::Slowest, "period=1h", "an overlap only because no tick comes"),
         (TimesCase::Slowest, "slowest=14m", "exactly the 14 min"),
+        (TimesCase::Slowest, "slowest=14m renew=on", "The renewals extend"),
         (TimesCase::Slowest, "slowest=15m at_most=15m", "goes on without the lock"),
         (TimesCase::Slowest, "renew=on", "for the 20 min that it takes"),
         (TimesCase::Crash, "at_most=40m", "costs 2 more ticks"),
