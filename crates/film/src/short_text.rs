@@ -26,11 +26,15 @@ pub fn euros(amount: u64) -> String {
     }
 }
 
-/// A duration in tenths of a second, or in minutes if it is long.
+/// A duration in tenths of a second, or in minutes and hours if it is long.
 pub fn seconds(ms: i64) -> String {
     match ms.max(0) {
         ms @ ..99_950 => format!("{}.{} s", (ms + 50) / 1000, (ms + 50) % 1000 / 100),
-        ms => format!("{} min", ms.saturating_add(30_000) / 60_000),
+        ms => match ms.saturating_add(30_000) / 60_000 {
+            minutes @ ..=120 => format!("{minutes} min"),
+            minutes if minutes % 60 == 0 => format!("{} h", minutes / 60),
+            minutes => format!("{} h {} min", minutes / 60, minutes % 60),
+        },
     }
 }
 
@@ -259,6 +263,7 @@ mod tests {
     #[test]
     fn times_and_amounts() {
         assert_eq!([-5, 2_951, 99_949, 3_600_000].map(seconds), ["0.0 s", "3.0 s", "99.9 s", "60 min"]);
+        assert_eq!([86_400_000, 174_000_000].map(seconds), ["24 h", "48 h 20 min"]);
         assert_eq!(
             [90_000, 100_000, 301_000, 599_998, 7_230_000].map(exact_span),
             ["90 s", "1 min 40 s", "5 min 1 s", "10 min", "2 h"]
