@@ -64,9 +64,13 @@ async fn fix_the_job(learner: Learner) {
     scores(&learner, "renew", "4 of 6").await;
     next_goal(&learner, "Goal 3 of 3").await;
     learner.press_selector("[role=switch][value=key]").await;
+    let place = "return document.querySelector('[value=planned-tick]')?.offsetTop";
+    let place_at_first = learner.value("the answers", place).await;
     for (answer, reply) in [("uuid", "generate its own UUID"), ("current-time", "minutes after A")] {
         learner.press_selector(&format!("[value={answer}]")).await;
         learner.wait_for_text(".fix:has([value=key][aria-checked=false]) .fix-asks", reply).await;
+        learner.wait_for(&format!("[value={answer}][aria-pressed=true]")).await;
+        assert_eq!(learner.script(place).await, place_at_first, "the reply must not move the answers");
     }
     learner.press_selector("[value=planned-tick]").await;
     scores(&learner, "key", "6 of 6").await;

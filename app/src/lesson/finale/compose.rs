@@ -120,6 +120,7 @@ pub fn main_page(
         has_more_hints: progress.hint_count < hints.len(),
         is_change_by_show_me: progress.is_change_by_show_me,
         question: progress.open_question.map(question_line),
+        wrong_answer: progress.answer.filter(|answer| !answer.turns_on()).map(|answer| answer.name().to_owned()),
         // The reply to a guess would give away the nights that are still running.
         reply: progress
             .answer

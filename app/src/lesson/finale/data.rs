@@ -35,6 +35,8 @@ pub struct FinaleMainPage {
     pub is_change_by_show_me: bool,
     /// The question that a switch has asked, until it is answered.
     pub question: Option<QuestionLine>,
+    /// The name of the latest answer, if it was wrong and has left the question open.
+    pub wrong_answer: Option<String>,
     /// What the page says to the latest answer.
     pub reply: Option<String>,
 }

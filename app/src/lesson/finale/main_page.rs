@@ -215,7 +215,9 @@ fn reply(page: PageSignal) -> Option<AnyView> {
 /// Stands right below the switch that waits for its answer.
 fn question(page: PageSignal, QuestionLine { text, answers, .. }: QuestionLine) -> AnyView {
     let buttons = (1..).zip(answers).map(|(number, (name, label)): (usize, _)| {
-        view! { <button class="opt" name="answer" value=name><kbd aria-hidden="true">{number}</kbd><b>{label}</b></button> }
+        let value = name.clone();
+        let is_chosen = move || (page.read().wrong_answer.as_ref() == Some(&name)).then_some("true");
+        view! { <button class="opt judged" name="answer" value=value aria-pressed=is_chosen><kbd aria-hidden="true">{number}</kbd><b>{label}</b></button> }
     });
     view! {
         <div id="fix-asks" class="fix-asks" tabindex="-1" role="group" aria-labelledby="fix-question">
