@@ -187,10 +187,11 @@ async fn step(
             app.tutor.select(&learner.0, step, scene).await?;
         }
         let mut page = app.tutor.page(&learner.0, step).await?;
-        if is_on_route {
-            short_route::join(&mut page);
+        if !is_on_route {
+            app.tutor.set_route_stop(&learner.0, None).await?;
+        } else if let Some(stop) = short_route::join(&mut page) {
+            app.tutor.set_route_stop(&learner.0, Some(stop)).await?;
         }
-        app.tutor.set_route_stop(&learner.0, page.shortcut.as_ref().map(|shortcut| shortcut.stop)).await?;
         Ok::<_, TutorError>(page)
     };
     match page.await {

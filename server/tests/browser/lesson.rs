@@ -245,3 +245,18 @@ async fn each_story_of_the_short_route_fits_a_low_window() {
     }
     one.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn the_short_route_goes_on_after_a_look_at_another_tab() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    one.client.goto(&format!("{}/lesson/5?scene=crash&route=short", lab.url)).await.unwrap();
+    one.wait_for("[data-hydrated]").await;
+    one.press_selector(".scene-tab[value=lease]").await;
+    one.until("the other tab's address", "return location.search === '?scene=lease&route=short'").await;
+    one.reload().await;
+    one.press_selector(".scene-tab[value=p]").await;
+    one.wait_for_text(".story", "4 of 5").await;
+    one.close().await;
+}

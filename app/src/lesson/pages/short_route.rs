@@ -36,12 +36,14 @@ pub(crate) fn path_of(number: usize) -> String {
     }
 }
 
-/// Puts a page on the route, if its selected scene is one of the stops.
-pub fn join(page: &mut ScenePage) {
+/// Puts a page on the route, which the learner may leave for another tab and rejoin. Returns the stop of the selected
+/// scene, if it is one.
+pub fn join(page: &mut ScenePage) -> Option<RouteStop> {
     let (step, scene_id) = (page.step, page.learner.scene.as_str());
-    page.shortcut = next_link(step, scene_id);
+    page.shortcuts = page.scenes.iter().filter_map(|scene| next_link(step, &scene.id)).collect();
     let follows_gap = SHORT_ROUTE.windows(2).any(|stops| stops[1] == (step, scene_id) && stops[0].0 != step);
     if let Some(scene) = page.scenes.iter_mut().find(|scene| follows_gap && scene.id == scene_id) {
         scene.html.insert_str(0, SKIP_AHEAD_HTML);
     }
+    next_link(step, scene_id).map(|link| link.stop)
 }

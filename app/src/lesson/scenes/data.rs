@@ -23,8 +23,8 @@ pub struct ScenePage {
     pub scenes: Vec<SceneData>,
     /// The homework that the step offers once it is finished, easiest first.
     pub exercises: Vec<RelatedExercise>,
-    /// Set if the learner has come by the short route.
-    pub shortcut: Option<ShortRouteLink>,
+    /// One link for each of the step's scenes on the short route. Empty unless the learner has come by that route.
+    pub shortcuts: Vec<ShortRouteLink>,
     #[serde(rename = "learned")]
     pub learner: LearnerState,
 }

@@ -76,7 +76,7 @@ impl SceneState {
 
     /// Where the short route leads from here, if the learner is on it.
     pub(crate) fn shortcut(self) -> Option<ShortRouteLink> {
-        self.page(|page| page.shortcut.clone()).filter(|shortcut| shortcut.from == self.learner.read().scene)
+        self.page(|page| page.shortcuts.iter().find(|shortcut| shortcut.from == self.learner.read().scene).cloned())
     }
 
     pub(crate) fn run_id(self) -> Option<String> {

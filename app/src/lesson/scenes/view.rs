@@ -80,6 +80,7 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
 /// Gives each scene an entry in the browser's history, so that a reload and the back button return to it.
 fn sync_scene_with_address(state: SceneState) {
     let scene = memo(move || state.learner.read().scene.clone());
+    let route = if state.page(|page| page.shortcuts.is_empty()) { "" } else { "&route=short" };
     Effect::new(move |previous_scene: Option<String>| {
         let current_scene = scene.get();
         let previous_scene = previous_scene.unwrap_or_else(|| current_scene.clone());
@@ -93,9 +94,13 @@ fn sync_scene_with_address(state: SceneState) {
             && let Ok(history) = window().history()
         {
             if scene_in_address.is_none() {
-                _ = history.replace_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={previous_scene}")));
+                _ = history.replace_state_with_url(
+                    &JsValue::NULL,
+                    "",
+                    Some(&format!("?scene={previous_scene}{route}")),
+                );
             }
-            _ = history.push_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={current_scene}")));
+            _ = history.push_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={current_scene}{route}")));
         }
         current_scene
     });
