@@ -175,14 +175,14 @@ pub(super) fn audit(stage: StageContext, place: Option<&'static str>) -> AnyView
         rows.iter()
             .enumerate()
             .skip(rows.len().saturating_sub(MAX_ROWS))
-            .map(|(index, row)| (index, frame.tick_name(row.tick), row.clone(), is_repeat(row, rows)))
+            .map(|(index, row)| (index, frame.tick_name(row.tick), row.clone(), success_count(row, rows)))
             .collect::<Vec<_>>()
     });
-    let has_repeat = move || rows.read().iter().any(|(.., is_repeat)| *is_repeat);
+    let warning = move || repeat_warning(rows.read().iter().map(|(.., successes)| *successes).max()?);
     let earlier = move || hidden_rows_note(stage.frame.read().audit.len().saturating_sub(MAX_ROWS));
-    let row = move |(_, tick, row, is_repeat): (usize, String, AuditRow, bool)| {
+    let row = move |(_, tick, row, successes): (usize, String, AuditRow, usize)| {
         view! {
-            <tr class=classes("", [("again", is_repeat)])>
+            <tr class=classes("", [("again", successes > 1)])>
                 <td>{tick}</td>
                 <td>{badge(&row.replica)}{format!(" scheduler-{}", row.replica.to_lowercase())}</td>
                 <td><b>{row.outcome.name().to_uppercase()}</b></td>
@@ -191,8 +191,8 @@ pub(super) fn audit(stage: StageContext, place: Option<&'static str>) -> AnyView
         .into_any()
     };
     view! {
-        <div class=move || classes("st-card st-audit", [("wrong", has_repeat())])>
-            {header("table", "Audit table", (earlier, move || has_repeat().then(|| alarm("One tick, two runs")), place).into_any())}
+        <div class=move || classes("st-card st-audit", [("wrong", warning().is_some())])>
+            {header("table", "Audit table", (earlier, move || warning().map(|text| alarm(&text)), place).into_any())}
             <table class="st-row">
                 <thead><tr><th>"tick"</th><th>"instance"</th><th>"task state"</th></tr></thead>
                 <tbody><Keyed each=move || rows.get() key=Clone::clone children=row /></tbody>
@@ -205,16 +205,38 @@ pub(super) fn audit(stage: StageContext, place: Option<&'static str>) -> AnyView
     .into_any()
 }
 
-/// Whether this row reports a success for a tick that another row reports one for.
-fn is_repeat(row: &AuditRow, all: &[AuditRow]) -> bool {
+/// How many rows report a success for this row's tick. It is 0 unless this row is one of them.
+fn success_count(row: &AuditRow, all: &[AuditRow]) -> usize {
     let is_success =
         |other: &AuditRow| other.outcome == Outcome::Executed && !other.is_ignored_repeat && other.tick == row.tick;
-    is_success(row) && all.iter().filter(|other| is_success(other)).count() > 1
+    if is_success(row) { all.iter().filter(|other| is_success(other)).count() } else { 0 }
+}
+
+fn repeat_warning(successes: usize) -> Option<String> {
+    match successes {
+        0 | 1 => None,
+        2 => Some("One tick, two runs".to_owned()),
+        _ => Some(format!("One tick, {successes} runs")),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_audit_table_counts_the_runs_of_one_tick() {
+        let row = |tick, is_ignored_repeat| AuditRow {
+            replica: "A".to_owned(),
+            tick,
+            outcome: Outcome::Executed,
+            is_ignored_repeat,
+        };
+        for (runs, shown) in [(1, None), (2, Some("One tick, two runs")), (12, Some("One tick, 12 runs"))] {
+            let rows = [vec![row(0, false); runs], vec![row(0, true), row(1, false)]].concat();
+            assert_eq!(repeat_warning(success_count(&rows[0], &rows)).as_deref(), shown);
+        }
+    }
 
     #[test]
     fn the_bank_shows_the_comparison_of_fencing_tokens() {
