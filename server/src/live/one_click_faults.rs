@@ -43,7 +43,7 @@ impl LiveSession {
         let schedule_work_ms =
             setup.schedules.iter().find(|entry| entry.name == schedule).and_then(|entry| entry.work_ms);
         if schedule_work_ms.unwrap_or(setup.work_ms) * 1000 < 2 * MIN_WORK_LEFT_US {
-            let why = "the job is too short to be paused midway; set Work to 100 ms or more";
+            let why = "the job is too short to be paused midway; make it take at least 0.1 s";
             return Err(ActionError::BadValue(why.to_owned()));
         }
         let follows_timer = setup.cron
