@@ -18,10 +18,14 @@ mod figures;
 mod fleet;
 #[path = "lab/frames.rs"]
 mod frames;
+#[path = "lab/homework.rs"]
+mod homework;
 #[path = "lab/libraries/mod.rs"]
 mod libraries;
 #[path = "lab/link.rs"]
 mod link;
+#[path = "lab/lock_times.rs"]
+mod lock_times;
 #[path = "lab/long_log.rs"]
 mod long_log;
 #[path = "lab/memory.rs"]
@@ -86,6 +90,8 @@ async fn main() -> ExitCode {
         table.add("by hand", BUSY_LIMIT, by_hand::measure(path.clone())).await;
         table.add("fleet", BUSY_LIMIT, fleet::measure(path.clone())).await;
         table.add("busy browser", BUSY_LIMIT, in_busy_browser(path.clone())).await;
+        table.add("homework", BUSY_LIMIT, homework::measure(path.clone())).await;
+        table.add("lock times", BUSY_LIMIT, lock_times::measure(path.clone())).await;
         table.add("wasm", START_LIMIT, wasm::measure(path)).await;
     };
     LocalSet::new().run_until(parts).await;

@@ -14,6 +14,7 @@ use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
@@ -65,8 +66,16 @@ impl BenchServer {
 
     /// Fetches `path` and returns the whole response body, compressed as for a browser.
     pub async fn get(&self, path: &str) -> Result<Bytes, Failure> {
+        self.fetch(path, "gzip, br").await
+    }
+
+    pub async fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        Ok(serde_json::from_slice(&self.fetch(path, "identity").await?)?)
+    }
+
+    async fn fetch(&self, path: &str, encodings: &str) -> Result<Bytes, Failure> {
         let client = Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
-        let request = Request::get(format!("{}{path}", self.url)).header(ACCEPT_ENCODING, "gzip, br");
+        let request = Request::get(format!("{}{path}", self.url)).header(ACCEPT_ENCODING, encodings);
         let response = timeout(LIMIT, client.request(request.body(Empty::new())?)).await??;
         if response.status() != StatusCode::OK {
             return Err(format!("{path}: {}", response.status()).into());
