@@ -63,7 +63,8 @@ part_of_ordinary() {
 parts_of_ignored() {
     case $program:$1 in
     # Another test, a script or a person starts these.
-    *:shots::every_page* | *:recording::* | *:homework::repeatability::* | *:warden::server_to_kill) ;;
+    *:shots::every_page* | *:recording::* | *:times::picture_*) ;;
+    *:homework::repeatability::* | *:warden::server_to_kill) ;;
     *:install::*) echo installation ;;
     browser:cargo_leptos::*) echo leptos ;;
     *_with_all_stores) echo rest ;;

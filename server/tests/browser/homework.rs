@@ -391,13 +391,6 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     let is_in_view = "return document.querySelector('#h-told .night').getBoundingClientRect().bottom <= innerHeight";
     one.until("the seventh night in view", is_in_view).await;
     one.wait_for_text("#h-told .night.selected .tl", "pays again").await;
-    // `scripts/shots --readme` names a file for the README's picture.
-    if let Some(file) = std::env::var_os("AEGIS_ENDING") {
-        one.resize(1440, 2000).await;
-        one.script("scrollTo({ top: 0, behavior: 'instant' })").await;
-        let ending = one.client.find(Locator::Css("#h-result [aria-label=Result]")).await.unwrap();
-        std::fs::write(file, ending.screenshot().await.unwrap()).unwrap();
-    }
     one.press_selector("[aria-label='Watch night 5']").await;
     one.wait_for(".lab[data-ready]").await;
     one.press("Back to the exercise").await;

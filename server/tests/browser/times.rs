@@ -70,3 +70,17 @@ async fn by_mouse() {
 async fn by_keyboard() {
     try_times(InputDevice::Keyboard).await;
 }
+
+/// `scripts/shots --readme` names the file for the picture (`AEGIS_PICTURE`). Without it, this test does nothing.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/shots runs it"]
+async fn picture_for_the_readme() {
+    let Some(file) = std::env::var_os("AEGIS_PICTURE") else { return };
+    let lab = Served::start();
+    let learner = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    learner.client.goto(&format!("{}/lesson/times?at_least=10s", lab.url)).await.unwrap();
+    shows(&learner, "late-timer", "Paid twice").await;
+    shows(&learner, "slowest", "Two runs overlap").await;
+    learner.redrawn().await;
+    std::fs::write(file, learner.client.screenshot().await.unwrap()).unwrap();
+}
