@@ -190,8 +190,9 @@ mod tests {
             ["?period=5m", "slowest=10m", "at_least=1m", "at_most=30m"].iter().all(|part| help.contains(part)),
             "{help}"
         );
-        let nightly = CronSchedule::read("0 0 2 * * *", "UTC").unwrap();
-        let steps = code(&JobProfile::default(), Some(&nightly)).others;
-        assert!(steps.iter().any(|step| step.help_html.contains("?period=24h")));
+        for (cron, query) in [("0 0 2 * * *", "?period=24h"), ("0 0 0 1 * *", "?period=168h")] {
+            let steps = code(&JobProfile::default(), Some(&CronSchedule::read(cron, "UTC").unwrap())).others;
+            assert!(steps.iter().any(|step| step.help_html.contains(query)), "{cron}");
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! The fields of the page. They keep what was typed, so that a mistake can be shown beside its field.
 
 use super::duration::{self, DurationError, words};
-use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
+use super::{DAY, HOUR, LONGEST_PERIOD_MS, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimesField {
@@ -77,8 +77,8 @@ impl TimesField {
     /// The least and the greatest value.
     fn limits_ms(self) -> (u64, u64) {
         match self {
-            TimesField::Period => (10 * SECOND, 7 * DAY),
-            TimesField::Late => (SECOND, 7 * DAY - SECOND),
+            TimesField::Period => (10 * SECOND, LONGEST_PERIOD_MS),
+            TimesField::Late => (SECOND, LONGEST_PERIOD_MS - SECOND),
             TimesField::AtLeast => (0, DAY),
             TimesField::Usual | TimesField::Slowest | TimesField::AtMost => (SECOND, DAY),
         }

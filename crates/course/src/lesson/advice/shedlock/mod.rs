@@ -5,7 +5,7 @@ use super::JobStore;
 use super::recipe::{FileRole, JobSettings, RecipeFile};
 use crate::lesson::finale::{AT_LEAST_MS, AT_MOST_MS, RETRY_DELAY_MS};
 use crate::lesson::times::duration::for_shedlock;
-use crate::lesson::times::{Times, TimesForm};
+use crate::lesson::times::{LONGEST_PERIOD_MS, Times, TimesForm};
 
 const SHEDLOCK_VERSION: &str = "7.10.1";
 const LOCK_TABLE_SQL: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
@@ -28,7 +28,8 @@ fn longest_run_ms(settings: &JobSettings) -> u64 {
 /// The code's lock times, if the page that tries them can play its schedule. The finale's job renews its lease.
 pub(super) fn times(settings: &JobSettings, is_renewed: bool) -> Option<Times> {
     let slowest_ms = longest_run_ms(settings) / 3;
-    let period_ms = settings.gap_ms?.unsigned_abs();
+    // No run or lock lasts a week, so a monthly job has the same results as a weekly one.
+    let period_ms = settings.gap_ms?.unsigned_abs().min(LONGEST_PERIOD_MS);
     let times = Times {
         period_ms,
         usual_ms: slowest_ms.min(period_ms) / 5000 * 1000,
