@@ -96,10 +96,10 @@ fn published_anchors_stay() {
 }
 
 /// The results of some users who give the pattern's typical answers, name any scheduler and lock if it has none,
-/// and know no more.
-fn typical_results(symptom: Symptom, pattern: &AnswerPattern) -> Vec<Vec<&'static str>> {
+/// and know no more. Each result is computed only when it is needed, because a walk is slow in a debug build.
+fn typical_results(symptom: Symptom, pattern: &AnswerPattern) -> impl Iterator<Item = Vec<&'static str>> {
     let mut random = SeededRandom(1);
-    let mut typical = |offered: &[Answer]| {
+    let mut typical = move |offered: &[Answer]| {
         let typical: Vec<Answer> = offered.iter().copied().filter(|answer| pattern.typical.contains(answer)).collect();
         if !typical.is_empty() {
             return Some(typical[random.below(typical.len())]);
@@ -107,20 +107,19 @@ fn typical_results(symptom: Symptom, pattern: &AnswerPattern) -> Vec<Vec<&'stati
         let is_about_set_up = offered.contains(&Spring) || offered.contains(&NoLock);
         is_about_set_up.then(|| offered[random.below(offered.len())])
     };
-    (0..30).map(|_| causes(&walk(symptom, &mut typical))).collect()
+    (0..30).map(move |_| causes(&walk(symptom, &mut typical)))
 }
 
 #[test]
 fn every_pattern_is_offered_and_every_cause_can_come_first_for_its_typical_answers() {
     for symptom in Symptom::ALL {
         for patterns in evidence::causes(symptom) {
-            let mut was_first = false;
+            let cause = patterns[0].cause;
             for pattern in patterns {
-                let results = typical_results(symptom, pattern);
-                assert!(results.iter().any(|offered| offered.contains(&pattern.cause)), "{pattern:?}");
-                was_first |= results.iter().any(|offered| offered[0] == pattern.cause);
+                assert!(typical_results(symptom, pattern).any(|offered| offered.contains(&cause)), "{pattern:?}");
             }
-            assert!(was_first, "{}", patterns[0].cause);
+            let mut results = patterns.iter().flat_map(|pattern| typical_results(symptom, pattern));
+            assert!(results.any(|offered| offered[0] == cause), "{cause}");
         }
     }
 }
