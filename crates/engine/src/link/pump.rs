@@ -32,10 +32,11 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// connection open.
 const LAST_REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// etcd drops a request whose connection closes before it is done. If a late request and its FIN arrived together, chance
-/// would decide whether it takes effect. So the FIN waits for the reply, for at most this long.
-const ETCD_REPLY_TIMEOUT_US: u64 = 1_000_000;
-const ETCD_REPLY_POLL_US: u64 = 5000;
+/// If a connection closes before its request is done, etcd drops the request, and ZooKeeper drops the reply. If a late
+/// request and its FIN arrived together, chance would decide whether the request takes effect, or whether its reply uses
+/// up a `lose_reply`. So the FIN waits for the reply, for at most this long.
+const FIN_DELAY_LIMIT_US: u64 = 1_000_000;
+const FIN_POLL_INTERVAL_US: u64 = 5000;
 
 /// Identifies a connection by two numbers, each counted from 1.
 #[derive(Clone, Copy)]
@@ -310,8 +311,8 @@ impl ProxiedConnection {
                     // has already sent.
                     Err(_) => return Ok(AfterRound::Done),
                 },
-                FlowStep::End(StreamEnd::Fin) if direction == Direction::Request && self.awaits_etcd(now_us) => {
-                    wait.until_us = Some(now_us + ETCD_REPLY_POLL_US);
+                FlowStep::End(StreamEnd::Fin) if direction == Direction::Request && self.delays_fin(now_us) => {
+                    wait.until_us = Some(now_us + FIN_POLL_INTERVAL_US);
                     break;
                 }
                 FlowStep::End(StreamEnd::Fin) => {
@@ -329,12 +330,12 @@ impl ProxiedConnection {
         Ok(AfterRound::Wait(wait))
     }
 
-    /// Whether etcd has yet to answer a request of one of the lab's own replicas.
-    fn awaits_etcd(&self, now_us: u64) -> bool {
-        self.id.endpoint == Endpoint::Etcd
+    /// Whether etcd or ZooKeeper has yet to answer a request of one of the lab's own replicas.
+    fn delays_fin(&self, now_us: u64) -> bool {
+        matches!(self.id.endpoint, Endpoint::Etcd | Endpoint::ZooKeeper)
             && self.decoder.is_none()
             && self.splitter.borrow().last_direction == Some(Direction::Request)
-            && now_us < self.last_request_us.get() + ETCD_REPLY_TIMEOUT_US
+            && now_us < self.last_request_us.get() + FIN_DELAY_LIMIT_US
     }
 
     /// Uses up the link's order to lose a reply, if this connection works for a schedule. On an adapter's connection,

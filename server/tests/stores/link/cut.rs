@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 
+use domain::ids::Endpoint;
 use tokio::io::AsyncWriteExt;
 
 use crate::stores::link::harness::{A, Harness, Received, STORE, expect_no_reply, expect_reply, send, wait_for_end};
@@ -102,16 +103,17 @@ async fn a_cut_affects_only_one_endpoint() {
 }
 
 #[tokio::test]
-async fn etcd_gets_time_for_a_late_request_before_its_connection_ends() {
-    let etcd = domain::ids::Endpoint::Etcd;
-    let mut harness = Harness::open().await;
-    let (mut client, mut peer) = harness.pair_of(etcd).await;
-    harness.links.cut(A, etcd).unwrap();
-    send(&mut client, b"late request").await;
-    drop(client);
-    let healed = std::time::Instant::now();
-    harness.links.heal(A, etcd, false).unwrap();
-    peer.expect_bytes(b"late request").await;
-    assert_eq!(peer.expect_end().await, Received::Fin);
-    assert!(healed.elapsed().as_millis() >= 900, "the FIN came right behind the request");
+async fn etcd_and_zookeeper_get_time_for_a_late_request_before_its_connection_ends() {
+    for store in [Endpoint::Etcd, Endpoint::ZooKeeper] {
+        let mut harness = Harness::open().await;
+        let (mut client, mut peer) = harness.pair_of(store).await;
+        harness.links.cut(A, store).unwrap();
+        send(&mut client, b"late request").await;
+        drop(client);
+        let healed = std::time::Instant::now();
+        harness.links.heal(A, store, false).unwrap();
+        peer.expect_bytes(b"late request").await;
+        assert_eq!(peer.expect_end().await, Received::Fin);
+        assert!(healed.elapsed().as_millis() >= 900, "the FIN reached {store} right behind the request");
+    }
 }

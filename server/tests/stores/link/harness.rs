@@ -114,7 +114,8 @@ impl Harness {
         let connections = listen(path.clone(), echo);
         let (sender, passed) = mpsc::unbounded_channel();
         let links = Links::start(|_| Upstream::Unix(path.clone()), sender).expect("the links should start");
-        links.set_upstream(Endpoint::Etcd, Upstream::Unix(path));
+        links.set_upstream(Endpoint::Etcd, Upstream::Unix(path.clone()));
+        links.set_upstream(Endpoint::ZooKeeper, Upstream::Unix(path));
         let ports = links.add(A).expect("replica A should get links");
         Harness { links, passed, ports, connections, _folder: folder }
     }
