@@ -38,8 +38,6 @@ group_of() {
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
     *:timelines::the_rest_*) echo heavy ;;
-    # This test waits for timers for half a minute, which is longer than all other light tests of `short` take.
-    *:application::verdicts::replicas_that_count_*) echo background ;;
     *) echo light ;;
     esac
 }
@@ -183,15 +181,13 @@ fi
 
 tests=$(wanted_tests "$@")
 # The longest tests start first, so that they do not run alone at the end.
-longest='^walk::steps_6_and_8::|^homework::answers::.*::rest$'
+longest='^walk::steps_6_and_8::|^homework::answers::.*::rest$|::verdicts::replicas_that_count_'
 tests=$(grep -E "$longest" <<<"$tests" || true; grep -Ev "$longest" <<<"$tests" || true)
 export RESULTS
 export -f within run_one
 # Sized for a small machine with two cores. Most tests wait more than they compute.
-run_group background 1 5 "$@" &
 run_group light 5 5 "$@"
 run_group heavy 2 10 "$@"
-wait
 run_group alone 1 70 "$@"
 passed=$(find "$RESULTS" -name '*.passed' | count_lines)
 failed=$(($(count_lines <<<"$tests") - passed))
