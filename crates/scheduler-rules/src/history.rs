@@ -478,9 +478,10 @@ impl History {
                 .map(|back| latest - back * period_ms)
                 .all(|tick| recovered_ticks.contains(&tick) && self.has_due_items(tick))
         } else {
-            // Each item has ticks of its own, so those that lie close together count as one.
+            // Each item has ticks of its own, so those that lie close together count as one. The first jobs of two
+            // replicas are half a period apart, so a limit of half a period would leave it to chance how they count.
             let mut recent = Vec::from_iter(recovered_ticks.range(now_ms - ticks * (period_ms + period_ms / 4)..));
-            recent.dedup_by(|later, earlier| **later - **earlier < period_ms / 2);
+            recent.dedup_by(|later, earlier| **later - **earlier < period_ms * 3 / 4);
             recent.len() as i64 >= ticks
         };
         is_steady

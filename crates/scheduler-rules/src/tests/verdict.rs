@@ -146,6 +146,15 @@ fn a_run_ends_only_after_the_newest_ticks_have_run_on_time() {
 }
 
 #[test]
+fn first_jobs_half_a_period_apart_count_as_one_tick_whatever_their_jitter() {
+    for first_of_b_s in [14.9, 15.1] {
+        let mut log = LogBuilder::watched(UNALIGNED, Trial::Healthy);
+        log.job("B", first_of_b_s, first_of_b_s..16.0, JobEnd::Pays).on_time(&[20.0, 30.0, 40.0]);
+        assert_eq!([32.0, 42.0].map(|at_s| log.until(at_s).has_recovered(ms(at_s))), [false, true], "{first_of_b_s}");
+    }
+}
+
+#[test]
 fn the_summary_names_the_guarantee_and_the_use_of_a_key_but_no_change_without_a_cause() {
     let advise = |cells: &[(Trial, FindingKind)]| {
         let verdict = |word| AppVerdict { kinds: [word].into(), ..AppVerdict::default() };
