@@ -68,12 +68,6 @@ pub enum LabError {
 impl LabError {
     /// Names the disk of `folder` if it is short of space, and this is an error that it can have caused.
     pub(crate) fn or_full_disk(self, folder: &Path) -> LabError {
-        // The disk may have room again, because a store that fails to start removes its files.
-        if let LabError::Store(StoreStartError::File { error, .. }) = &self
-            && matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
-        {
-            return LabError::DiskFull(disk::full_because(&self.to_string()));
-        }
         let may_be_disk = matches!(
             self,
             LabError::Store(
@@ -111,9 +105,8 @@ mod tests {
     #[test]
     fn a_write_that_found_no_space_names_the_disk_even_if_there_is_room_again() {
         let message = |kind: io::ErrorKind| {
-            let error = StoreStartError::File { path: "postgres".into(), error: kind.into() };
-            // The free space of this folder is unknown.
-            LabError::Store(error).or_full_disk(Path::new("no such folder")).to_string()
+            let error = crate::stores::with_path::<()>(Path::new("postgres"), Err(kind.into())).unwrap_err();
+            LabError::Store(error).to_string()
         };
         for kind in [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded] {
             let message = message(kind);

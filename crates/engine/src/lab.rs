@@ -163,7 +163,7 @@ impl Lab {
             extensions: parking_lot::Mutex::default(),
         };
         if !lab.config.no_spare_arena {
-            *lab.spare_arena.lock().await = Some(lab.spawn_arena());
+            *lab.spare_arena.lock().await = Some(lab.spawn_arena(lab.arena_config.clone()));
         }
         Ok(Arc::new(lab))
     }
@@ -192,7 +192,7 @@ impl Lab {
             return Err(LabError::NotApplicable("a copy of a shared Postgres"));
         };
         stores.template = stores.template.continued_in(kept);
-        let arena = join(tokio::spawn(Arena::prepare(Arc::new(config), self.new_folder()))).await?;
+        let arena = join(self.spawn_arena(Arc::new(config))).await?;
         self.start(arena, BTreeMap::new(), Vec::new()).await
     }
 
@@ -204,7 +204,7 @@ impl Lab {
             config.stores =
                 private_stores(programs, self.warden(), self.store_user(), &self.data_dir, &self.folder).await?;
         }
-        let arena = join(tokio::spawn(Arena::prepare(Arc::new(config), self.new_folder()))).await?;
+        let arena = join(self.spawn_arena(Arc::new(config))).await?;
         self.start(arena, BTreeMap::new(), vec![1]).await
     }
 
@@ -239,7 +239,7 @@ impl Lab {
             let mut slot = self.spare_arena.lock().await;
             let spare = slot.take();
             if !self.config.no_spare_arena {
-                *slot = Some(self.spawn_arena());
+                *slot = Some(self.spawn_arena(self.arena_config.clone()));
             }
             spare
         };
@@ -250,7 +250,7 @@ impl Lab {
                 Err(error) => tracing::warn!(%error, "could not prepare spare stores for the next run"),
             }
         }
-        join(self.spawn_arena()).await.map_err(|error| error.or_full_disk(self.data_dir.root()))
+        join(self.spawn_arena(self.arena_config.clone())).await
     }
 
     /// Creates an empty reservation of Postgres connections for a run. Connections are limited only if runs share one
@@ -264,10 +264,9 @@ impl Lab {
 
     /// Prepares a run's stores in a separate task. If the caller is cancelled, the task still finishes and drops them,
     /// so nothing is left half prepared.
-    fn spawn_arena(&self) -> JoinHandle<Result<Arena, LabError>> {
-        let folder = self.new_folder();
-        let config = self.arena_config.clone();
-        tokio::spawn(Arena::prepare(config, folder))
+    fn spawn_arena(&self, config: Arc<ArenaConfig>) -> JoinHandle<Result<Arena, LabError>> {
+        let (folder, root) = (self.new_folder(), self.data_dir.root().to_owned());
+        tokio::spawn(async move { Arena::prepare(config, folder).await.map_err(|error| error.or_full_disk(&root)) })
     }
 
     /// Returns an unused path inside the lab's folder. The caller must create the subfolder and remove it afterwards.

@@ -1,6 +1,7 @@
 //! A full disk is a failure of the lab, and never a result. These tests mount a small file system of their own, which
 //! takes root. Without that right, they say so and check nothing.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -116,6 +117,21 @@ fn a_lock_and_the_matrix_are_not_judged() {
         let Some(disk) = SmallDisk::mount() else { return };
         disk.assert_inconclusive(folder.path(), arguments, sign);
     }
+}
+
+#[tokio::test]
+async fn a_copy_of_kept_stores_names_the_disk() {
+    let Some(disk) = SmallDisk::mount() else { return };
+    let lab = lab(disk.path()).await;
+    let kept = lab.new_folder();
+    fs::create_dir(&kept).unwrap();
+    let arena = lab.arena(&BTreeMap::new()).await.unwrap();
+    arena.keep_postgres(&kept).await.unwrap();
+    arena.close().await;
+    disk.fill();
+    let error = lab.arena_from(&kept).await.err().unwrap().to_string();
+    assert!(error.contains(FULL), "{error}");
+    lab.close().await;
 }
 
 #[tokio::test]

@@ -1,11 +1,13 @@
 //! Why an action failed. The messages are shown to users: what happened and what to do.
 
+use std::path::Path;
 use std::time::Duration;
 
 use domain::event::{Blame, Problem};
 use domain::ids::Endpoint;
 use domain::situation::{Obstacle, Status};
 
+use crate::disk;
 use crate::error::LabError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -110,6 +112,14 @@ impl ActionError {
     /// Wraps any error as an internal error (`ActionError::Lab`).
     pub fn lab(error: impl std::fmt::Display) -> ActionError {
         ActionError::Lab(error.to_string())
+    }
+
+    /// Names the disk of `folder` if it is short of space, and this is an internal error.
+    pub fn or_full_disk(self, folder: &Path) -> ActionError {
+        match self {
+            ActionError::Lab(text) => ActionError::Lab(disk::with_low_space_hint(text, folder)),
+            error => error,
+        }
     }
 
     /// Converts an error from managing the run's stores. Every variant but `NotApplicable` becomes an internal error.

@@ -33,7 +33,8 @@ impl Environment {
         let arena = Arc::new(Box::pin(arena).await.map_err(ActionError::arena)?);
         check_observable(&arena, &spec.setup)?;
         let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
-        Box::pin(Environment::in_arena(arena, spec, reservation, programs)).await?.start_or_end().await
+        let env = Box::pin(Environment::in_arena(arena, spec, reservation, programs)).await;
+        env.map_err(|error| error.or_full_disk(lab.data_dir().root()))?.start_or_end().await
     }
 
     /// Starts the run's remaining stores and its replicas. Ends the run if that fails.
@@ -41,6 +42,8 @@ impl Environment {
         match Box::pin(self.start_processes(&self.spec.setup)).await {
             Ok(()) => Ok(self),
             Err(error) => {
+                // Ending the run frees space, so look at the disk first.
+                let error = error.or_full_disk(self.arena.folder());
                 self.end(EndReason::LabFailed).await;
                 Err(error)
             }

@@ -112,6 +112,9 @@ pub enum StoreStartError {
     },
     #[error("{path}: {error}")]
     File { path: PathBuf, error: io::Error },
+    /// A write found no space. The disk may have room again, because a store that fails to start removes its files.
+    #[error("{}", crate::disk::full_because(&format!("{}: {error}", path.display())))]
+    DiskFull { path: PathBuf, error: io::Error },
     #[error(transparent)]
     Warden(#[from] WardenError),
     #[error("Postgres: {0}")]
@@ -127,9 +130,15 @@ fn shell_word(path: &Path) -> String {
     shlex::try_quote(&path.to_string_lossy()).unwrap_or_default().into_owned()
 }
 
-/// Adds the path to the error of a file operation.
+/// Adds the path to the error of a file operation, and says so if the disk was full.
 pub fn with_path<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreStartError> {
-    result.map_err(|error| StoreStartError::File { path: path.to_owned(), error })
+    result.map_err(|error| {
+        let path = path.to_owned();
+        match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => StoreStartError::DiskFull { path, error },
+            _ => StoreStartError::File { path, error },
+        }
+    })
 }
 
 /// Whether the last part of `path` is `prefix` and so many hexadecimal digits. The lab names its temporary folders like

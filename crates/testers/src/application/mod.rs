@@ -285,7 +285,10 @@ impl PreparedApplication {
         self.waits.end(trial);
         let events = match played {
             Ok(events) => events,
-            Err(error) => return FaultResult::without_run(AppVerdict::inconclusive(error.to_string())),
+            Err(error) => {
+                let error = error.or_full_disk(self.lab.data_dir().root());
+                return FaultResult::without_run(AppVerdict::inconclusive(error.to_string()));
+            }
         };
         match History::of(events.iter().map(|event| &**event)) {
             Some(history) => FaultResult { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events },
@@ -310,7 +313,7 @@ impl PreparedApplication {
         env.recorder.note(Kind::Application { note: Note::Trial { trial } });
         env.recorder.note(Kind::Application { note: Note::Rules { version: RULES } });
         let played = Box::pin(self.play_in(&env, trial, &entry, permit, cancel)).await;
-        Box::pin(env.end(played.unwrap_or_else(|error| log_failure(&env, &error)))).await;
+        Box::pin(env.end(played.unwrap_or_else(|error| log_failure(&env, error)))).await;
         Ok(env.recorder.log().after(0))
     }
 
@@ -367,7 +370,8 @@ impl PreparedApplication {
 }
 
 /// Logs why a run cannot go on.
-fn log_failure(env: &Environment, error: &ActionError) -> EndReason {
+fn log_failure(env: &Environment, error: ActionError) -> EndReason {
+    let error = error.or_full_disk(env.arena.folder());
     env.recorder.note(Kind::Trouble { problem: error.problem() });
     if matches!(error, ActionError::Inconclusive(_)) { EndReason::Inconclusive } else { EndReason::LabFailed }
 }

@@ -87,7 +87,7 @@ impl PreparedStores {
         let from = self.folder.join(OTHER_STORE_FOLDER);
         let to = lab.new_folder();
         let store = OtherStore::new(lab.warden(), run, &to, env.recorder.clone()).map_err(ActionError::lab)?;
-        let copied = tokio::task::spawn_blocking(move || copy_tree(&from, &to, None)).await;
+        let copied = tokio::task::spawn_blocking(move || with_path(&to, copy_tree(&from, &to, None))).await;
         copied.map_err(ActionError::lab)?.map_err(ActionError::lab)?;
         env.links.set_upstream(Endpoint::Other, store.address().into());
         Ok(store)
@@ -111,7 +111,7 @@ impl PreparedStores {
         // Unlike `fs::copy`, this creates a file that the store's user may read.
         let copy =
             |to: &Path| fs::write(to, fs::read(self.folder.join(REDIS_DUMP_FILE))?).and_then(|()| make_readable(to));
-        copy(&dump).map_err(ActionError::lab)?;
+        with_path(&dump, copy(&dump)).map_err(ActionError::lab)?;
         env.arena.start_node(1).await.map_err(ActionError::lab)?;
         env.stores.record_start(Endpoint::Redis(1)).await;
         // Without the file, the node comes back empty after a kill.
