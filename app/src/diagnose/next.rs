@@ -5,6 +5,14 @@ use super::evidence::AnswerPattern;
 use super::questions::DiagnosisQuestion;
 use super::ranking::likeliest;
 
+/// No symptom has more questions that apply together.
+pub(super) const MAX_QUESTIONS: usize = 9;
+
+/// Counts from 1. A question that is asked again keeps the place of its answer among the others.
+pub(super) fn number_of(answers: &Answers, question: DiagnosisQuestion) -> usize {
+    answers.all().take_while(|(answered, _)| *answered != question).count() + 1
+}
+
 /// The first open question that is worth asking, or `None` when it is time for the result.
 pub(super) fn question(answers: &Answers) -> Option<DiagnosisQuestion> {
     let current_causes = likeliest(answers);

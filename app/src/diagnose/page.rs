@@ -148,8 +148,9 @@ fn question(answers: &Answers, question: DiagnosisQuestion) -> AnyView {
     };
     let scheduler_hint =
         answers.answer_to(DiagnosisQuestion::Scheduler).and_then(|scheduler| question.hint_for(scheduler));
+    let progress = format!("Question {} of at most {}. ", next::number_of(answers, question), next::MAX_QUESTIONS);
     view! {
-        <p class="ink2">{with_code(question.text().hint)}" "{scheduler_hint.map(with_code)}</p>
+        <p class="ink2"><b>{progress}</b>{with_code(question.text().hint)}" "{scheduler_hint.map(with_code)}</p>
         {lock_commands_view(answers, question)}
         <ul class="diagnose-choices">{choices.collect_view()}{link(None, DONT_KNOW, dont_know_detail)}</ul>
         <p class="ink2"><a href=answers.symptom.path()>"Skip the questions, and read all causes"</a></p>

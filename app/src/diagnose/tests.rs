@@ -133,11 +133,19 @@ fn every_walk_ends_soon_with_one_to_three_causes() {
                 let answers = walk(symptom, |offered| {
                     (random.below(10) >= unknown_in_ten).then(|| offered[random.below(offered.len())])
                 });
-                assert!(answers.all().count() <= 9 && answers.is_answered(DiagnosisQuestion::Scheduler), "{answers:?}");
+                assert!(answers.all().count() <= next::MAX_QUESTIONS, "{answers:?}");
+                assert!(answers.is_answered(DiagnosisQuestion::Scheduler), "{answers:?}");
                 assert!((1..=3).contains(&causes(&answers).len()), "{answers:?}");
             }
         }
     }
+}
+
+#[test]
+fn a_question_keeps_its_number_when_its_answer_is_changed() {
+    use DiagnosisQuestion::{Gap, Process, Scheduler};
+    let answers = Answers::new(Symptom::Twice).with(Scheduler, Some(Spring)).with(Process, None);
+    assert_eq!([Scheduler, Process, Gap].map(|question| next::number_of(&answers, question)), [1, 2, 3]);
 }
 
 #[test]
