@@ -32,7 +32,7 @@ pub fn seconds(ms: i64) -> String {
         ms @ ..99_950 => format!("{}.{} s", (ms + 50) / 1000, (ms + 50) % 1000 / 100),
         ms => match ms.saturating_add(30_000) / 60_000 {
             minutes @ ..=120 => format!("{minutes} min"),
-            minutes if minutes % 60 == 0 => format!("{} h", minutes / 60),
+            minutes if minutes % 60 == 0 => hours(minutes.unsigned_abs() / 60),
             minutes => format!("{} h {} min", minutes / 60, minutes % 60),
         },
     }
@@ -43,8 +43,12 @@ pub fn span(ms: u64) -> String {
     match ms {
         ..1000 => format!("{ms} ms"),
         1000..7_200_000 => seconds(ms.cast_signed()).replace(".0 ", " "),
-        _ => format!("{} h", ms.saturating_add(1_800_000) / 3_600_000),
+        _ => hours(ms.saturating_add(1_800_000) / 3_600_000),
     }
+}
+
+fn hours(count: u64) -> String {
+    if count >= 48 && count.is_multiple_of(24) { format!("{} days", count / 24) } else { format!("{count} h") }
 }
 
 /// Like [`span`], but never rounds seconds away. This is for a time that somebody has chosen, or that a test case is about.
@@ -264,6 +268,8 @@ mod tests {
     fn times_and_amounts() {
         assert_eq!([-5, 2_951, 99_949, 3_600_000].map(seconds), ["0.0 s", "3.0 s", "99.9 s", "60 min"]);
         assert_eq!([86_400_000, 174_000_000].map(seconds), ["24 h", "48 h 20 min"]);
+        assert_eq!([86_400_000, 180_000_000, 604_800_000].map(span), ["24 h", "50 h", "7 days"]);
+        assert_eq!(seconds(604_800_000), "7 days");
         assert_eq!(
             [90_000, 100_000, 301_000, 599_998, 7_230_000].map(exact_span),
             ["90 s", "1 min 40 s", "5 min 1 s", "10 min", "2 h"]

@@ -348,7 +348,6 @@ fn space_requests<'a>(
 fn time_label(run: &Timeline, reading_ms: i64, step_ms: i64) -> String {
     match (run.zero_ms.is_some(), reading_ms) {
         (true, ..1000) => "0".to_owned(),
-        (true, 172_800_000..) if reading_ms % 86_400_000 == 0 => format!("{} days", reading_ms / 86_400_000),
         (true, _) if reading_ms % 60_000 == 0 && reading_ms % 3_600_000 != 0 => format!("{} min", reading_ms / 60_000),
         (true, _) if step_ms < 60_000 => format!("{} s", reading_ms / 1000),
         (true, _) => span(reading_ms.unsigned_abs()),
