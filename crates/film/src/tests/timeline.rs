@@ -406,6 +406,23 @@ fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
 }
 
 #[test]
+fn the_done_mark_of_a_shared_lane_follows_its_last_job() {
+    let names = ["A", "B", "C", "D"];
+    let attempts = names.map(|name| format!("{name}.1.1"));
+    let mut log = TestLog::new(json!({ "strategy": "none", "replicas": names }));
+    for attempt in &attempts {
+        log.due(10, attempt, 1).entered(10, attempt);
+    }
+    for (ms, attempt) in (1000..).step_by(100).zip(&attempts) {
+        log.left(ms, attempt).by(ms, attempt, "marked_done", json!({ "slot": log::slot(1) }));
+    }
+    let drawing = drawing(&log);
+    let job = drawing.shapes.iter().find(|shape| shape.kind == MarkKind::Job).unwrap();
+    let label = drawing.labels.iter().find(|label| label.text.ends_with("done mark ×4")).unwrap();
+    assert!(label.x >= job.x.end, "{label:?} lies on {job:?}");
+}
+
+#[test]
 fn the_first_ticks_of_a_long_run_keep_every_replica_of_a_fleet() {
     let names: Vec<String> = ('A'..='X').map(String::from).collect();
     let mut log = TestLog::new(json!({ "strategy": "none", "replicas": names }));

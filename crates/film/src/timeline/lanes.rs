@@ -82,8 +82,10 @@ fn merge_lane_marks(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept_marks: 
     for (position, first_index) in lane[0].1.iter().enumerate() {
         let alike_indices = || lane.iter().map(|(_, indices)| indices[position]);
         let Mark { item, edge, kind, lane: shared_lane, .. } = marks[*first_index].clone();
-        let chosen =
-            if edge == ItemEdge::Ends { alike_indices().max() } else { alike_indices().min() }.unwrap_or(*first_index);
+        // A note that follows a bar waits for the last replica too, or it would lie on that bar.
+        let follows_bar = position > 0 && marks[lane[0].1[position - 1]].edge == ItemEdge::Ends;
+        let is_last = edge == ItemEdge::Ends || (kind == MarkKind::Note && follows_bar);
+        let chosen = if is_last { alike_indices().max() } else { alike_indices().min() }.unwrap_or(*first_index);
         alike_indices().for_each(|index| kept_marks[index] = None);
         let mut mark = Mark { item, lane: shared_lane, ..marks[chosen].clone() };
         if !kind.is_bar() {
