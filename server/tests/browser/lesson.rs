@@ -258,5 +258,8 @@ async fn the_short_route_goes_on_after_a_look_at_another_tab() {
     one.reload().await;
     one.press_selector(".scene-tab[value=p]").await;
     one.wait_for_text(".story", "4 of 5").await;
+    one.press_selector(".scene-tab[value=lease]").await;
+    one.press_selector(".story-route").await;
+    one.wait_for_text(".story", "4 of 5").await;
     one.close().await;
 }

@@ -118,10 +118,22 @@ fn sync_scene_with_address(state: SceneState) {
 fn story(state: SceneState) -> AnyView {
     let steps = memo(move || state.learner.read().steps.clone());
     let route = memo(move || state.shortcut().map(|shortcut| shortcut.stop));
+    // The scene of the short route that the learner saw last. After a reload, that is the step's first one.
+    let last_stop = Memo::new(move |previous: Option<&Option<String>>| {
+        let first = || state.page(|page| page.shortcuts.first().map(|shortcut| shortcut.from.clone()));
+        state.shortcut().map(|shortcut| shortcut.from).or_else(|| previous.cloned().unwrap_or_else(first))
+    });
+    let topic_or_way_back = move || match last_stop.get().filter(|_| route.get().is_none()) {
+        Some(scene) => {
+            let href = format!("?scene={scene}&route=short");
+            view! { <a class="story-route" href=href>"Back to the short route"</a> }.into_any()
+        }
+        None => view! { <p class="story-topic">{state.page(|page| page.topic.clone())}</p> }.into_any(),
+    };
     view! {
         <h1 class="sr">{state.page(|page| page.title.clone())}</h1>
         {reactive(move || step_bar::step_bar(&steps.read(), Some(state.page(|page| page.step)), route.get()))}
-        <p class="story-topic">{state.page(|page| page.topic.clone())}</p>
+        {reactive(topic_or_way_back)}
         <label class="text-switch"><input type="checkbox" class="sr" />"Text"</label>
     }
     .into_any()
