@@ -26,14 +26,14 @@ pub fn euros(amount: u64) -> String {
     }
 }
 
-/// A duration in tenths of a second, or in minutes and hours if it is long.
+/// A duration in tenths of a second, or in minutes, hours and days if it is long.
 pub fn seconds(ms: i64) -> String {
     match ms.max(0) {
         ms @ ..99_950 => format!("{}.{} s", (ms + 50) / 1000, (ms + 50) % 1000 / 100),
         ms => match ms.saturating_add(30_000) / 60_000 {
             minutes @ ..=120 => format!("{minutes} min"),
             minutes if minutes % 60 == 0 => hours(minutes.unsigned_abs() / 60),
-            minutes => format!("{} h {} min", minutes / 60, minutes % 60),
+            minutes => format!("{} {} min", hours(minutes.unsigned_abs() / 60), minutes % 60),
         },
     }
 }
@@ -48,7 +48,11 @@ pub fn span(ms: u64) -> String {
 }
 
 fn hours(count: u64) -> String {
-    if count >= 48 && count.is_multiple_of(24) { format!("{} days", count / 24) } else { format!("{count} h") }
+    match (count / 24, count % 24) {
+        (..2, _) => format!("{count} h"),
+        (days, 0) => format!("{days} days"),
+        (days, rest) => format!("{days} days {rest} h"),
+    }
 }
 
 /// Like [`span`], but never rounds seconds away. This is for a time that somebody has chosen, or that a test case is about.
@@ -267,8 +271,8 @@ mod tests {
     #[test]
     fn times_and_amounts() {
         assert_eq!([-5, 2_951, 99_949, 3_600_000].map(seconds), ["0.0 s", "3.0 s", "99.9 s", "60 min"]);
-        assert_eq!([86_400_000, 174_000_000].map(seconds), ["24 h", "48 h 20 min"]);
-        assert_eq!([86_400_000, 180_000_000, 604_800_000].map(span), ["24 h", "50 h", "7 days"]);
+        assert_eq!([86_400_000, 174_000_000].map(seconds), ["24 h", "2 days 20 min"]);
+        assert_eq!([86_400_000, 180_000_000, 604_800_000].map(span), ["24 h", "2 days 2 h", "7 days"]);
         assert_eq!(seconds(604_800_000), "7 days");
         assert_eq!(
             [90_000, 100_000, 301_000, 599_998, 7_230_000].map(exact_span),
