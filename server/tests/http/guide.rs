@@ -98,3 +98,13 @@ fn the_fixed_job_pays_each_night_exactly_once_on_real_shedlock() {
     assert_eq!(paid.count(), 6, "{}", page.nights_html);
     assert!(row(&page, Trial::AllDown.title()).contains("caught up"));
 }
+
+#[test]
+fn every_link_to_the_lock_times_brings_the_learners_schedule() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    assert_eq!(learner.press("/lesson/guide", &form(&[("cron", "0 0 2 * * *")])).status, 303);
+    let page = learner.page("/lesson/guide");
+    let queries: Vec<&str> = page.split("<a href=\"/lesson/times").skip(1).collect();
+    assert!(queries.len() >= 2 && queries.iter().all(|query| query.starts_with("?period=24h")), "{page}");
+}

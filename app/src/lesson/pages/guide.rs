@@ -14,7 +14,7 @@ mod steps;
 
 use course::lesson::advice::schedule::{CronSchedule, TickSource};
 use course::lesson::advice::{JobProfile, cron_library};
-use course::lesson::times::Times;
+use course::lesson::times::{LONGEST_PERIOD_MS, Times};
 use leptos::prelude::*;
 
 use super::decision::WrittenDecision;
@@ -42,7 +42,7 @@ pub fn job_page(job: &JobProfile, tested: Option<&RecordedApp>, now_ms: i64) -> 
         questions_html: static_html(|| questions::form(job)),
         ticks_html: static_html(|| questions::ticks(job, &parsed_schedule, now_ms)),
         advice_html: static_html(|| advice(job, schedule, now_ms)),
-        nights_html: tested.map(|tested| static_html(|| nights::panels(job, tested))).unwrap_or_default(),
+        nights_html: tested.map(|tested| static_html(|| nights::panels(job, schedule, tested))).unwrap_or_default(),
         code: steps::code(job, schedule),
     }
 }
@@ -92,7 +92,13 @@ fn warning(text: &str) -> AnyView {
 /// A sentence to follow one about the lock's times.
 fn times_link(times: Option<Times>) -> AnyView {
     let href = times.map_or(times::PATH.to_owned(), times::compose::address);
-    view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>"."</span> }.into_any()
+    let ending = match times {
+        Some(Times { period_ms: LONGEST_PERIOD_MS, .. }) => {
+            " with a period of a week, which gives the same results as any longer one."
+        }
+        _ => ".",
+    };
+    view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>{ending}</span> }.into_any()
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {

@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 
 use course::lesson::advice::recipe::Recipe;
 use course::lesson::advice::recommendation::Recommendation;
+use course::lesson::advice::schedule::CronSchedule;
 use course::lesson::advice::{JobProfile, JobStore, RunLength};
 use domain::application::{Strike, Trial};
 use domain::incident::Incident;
@@ -184,7 +185,7 @@ fn other_faults_summary(rows: &[NightRow]) -> String {
     }
 }
 
-pub(super) fn panels(job: &JobProfile, recorded_app: &RecordedApp) -> AnyView {
+pub(super) fn panels(job: &JobProfile, schedule: Option<&CronSchedule>, recorded_app: &RecordedApp) -> AnyView {
     let (nights, others) = rows(job, recorded_app);
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
     let skipped_note = results
@@ -195,7 +196,7 @@ pub(super) fn panels(job: &JobProfile, recorded_app: &RecordedApp) -> AnyView {
     view! {
         <section class="panel">
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
-            <p>{method_note(job, recorded_app)}{has_lock_times.then(|| times_link(None))}{skipped_note}</p>
+            <p>{method_note(job, recorded_app)}{has_lock_times.then(|| times_link(job.lock_times(schedule)))}{skipped_note}</p>
             {list(nights)}
         </section>
         <details class="panel">

@@ -193,6 +193,8 @@ mod tests {
         for (cron, query) in [("0 0 2 * * *", "?period=24h"), ("0 0 0 1 * *", "?period=168h")] {
             let steps = code(&JobProfile::default(), Some(&CronSchedule::read(cron, "UTC").unwrap())).others;
             assert!(steps.iter().any(|step| step.help_html.contains(query)), "{cron}");
+            let names_the_week = steps.iter().any(|step| step.help_html.contains("a period of a week"));
+            assert_eq!(names_the_week, query.ends_with("168h"), "{cron}");
         }
     }
 }

@@ -2,8 +2,11 @@
 
 use super::{DAY, HOUR, MINUTE, SECOND};
 
-/// Each unit's length in milliseconds, and its spellings.
-const UNITS: [(u64, &[&str]); 6] = [
+/// Each unit's length in milliseconds, and its spellings. Months and years are past every limit of the form, and are
+/// only read so that it can say so.
+const UNITS: [(u64, &[&str]); 8] = [
+    (365 * DAY, &["year", "years"]),
+    (30 * DAY, &["month", "months"]),
     (7 * DAY, &["w", "week", "weeks"]),
     (DAY, &["d", "day", "days"]),
     (HOUR, &["h", "hr", "hrs", "hour", "hours"]),

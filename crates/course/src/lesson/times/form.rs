@@ -96,6 +96,12 @@ impl TimesField {
     pub fn read(self, text: &str) -> Result<u64, String> {
         let (min_ms, max_ms) = self.limits_ms();
         let ms = duration::read(text).map_err(|error| self.explain(error))?;
+        if self == TimesField::Period && ms > max_ms {
+            return Err(format!(
+                "Write `{}` for any longer period. No run or lock here lasts that long, so the results are the same.",
+                words(max_ms)
+            ));
+        }
         if !(min_ms..=max_ms).contains(&ms) {
             let max_text = if self == TimesField::Late { "just below the period".to_owned() } else { words(max_ms) };
             return Err(format!(

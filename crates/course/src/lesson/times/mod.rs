@@ -33,7 +33,7 @@ const SECOND: u64 = 1000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
-pub(crate) const LONGEST_PERIOD_MS: u64 = 7 * DAY;
+pub const LONGEST_PERIOD_MS: u64 = 7 * DAY;
 /// ShedLock's `KeepAliveLockProvider` refuses a shorter lease.
 const SHORTEST_RENEWED_MS: u64 = 30 * SECOND;
 

@@ -71,6 +71,9 @@ fn a_value_that_cannot_be_played_gets_its_reason_at_its_field() {
         ("at_most=99999999999999999999999999d", TimesField::AtMost, "from 1 s to 1 day"),
         ("at_least=500ms", TimesField::AtLeast, "write 1 s"),
         ("period=9s", TimesField::Period, "from 10 s to 7 days"),
+        ("period=30d", TimesField::Period, "`7 days` for any longer period"),
+        ("period=1month", TimesField::Period, "`7 days` for any longer period"),
+        ("at_most=1year", TimesField::AtMost, "from 1 s to 1 day"),
         ("slowest=1m", TimesField::Slowest, "3 min"),
         ("late=15m", TimesField::Late, "below 15 min"),
     ] {
