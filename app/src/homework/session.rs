@@ -90,17 +90,33 @@ impl ExerciseSession {
         format!("draft/{}", self.task.read_value().slug)
     }
 
-    /// The text that the learner typed on an earlier visit, if it never reached the server.
+    /// Holds the time at which the server confirmed the browser's copy, by the browser's clock.
+    fn saved_time_key(self) -> String {
+        format!("{}/saved", self.storage_key())
+    }
+
+    /// The text that the learner typed on an earlier visit, unless the server had it when this page was requested. In a
+    /// reload, the old page can still save its draft after the server has made the new one.
     pub fn unsaved_draft(self) -> Option<String> {
         // Ignore the unsaved draft if the URL has a query string, which selects the starter code or an earlier
         // submission.
         window().location().search().ok().filter(String::is_empty)?;
-        storage()?.get_item(&self.storage_key()).ok()?
+        let storage = storage()?;
+        let saved_ms = storage.get_item(&self.saved_time_key()).ok()?.and_then(|ms| ms.parse::<f64>().ok());
+        let requested_ms = window().performance()?.time_origin();
+        if saved_ms.is_some_and(|saved_ms| saved_ms < requested_ms) {
+            return None;
+        }
+        storage.get_item(&self.storage_key()).ok()?
     }
 
-    /// Records an edit. The browser keeps a copy until the server has saved the text.
+    /// Records an edit. The browser keeps a copy, in case the server does not get the text in time.
     pub fn edit(self, text: String) {
-        _ = storage().map(|storage| storage.set_item(&self.storage_key(), &text));
+        if let Some(storage) = storage()
+            && storage.set_item(&self.storage_key(), &text).is_ok()
+        {
+            _ = storage.remove_item(&self.saved_time_key());
+        }
         self.text.set(text);
         self.saved_ms.set(None);
         self.clear_query();
@@ -156,8 +172,9 @@ impl ExerciseSession {
             }
         };
         if response.is_ok() {
-            _ = storage().map(|storage| storage.remove_item(&self.storage_key()));
-            self.saved_ms.set(Some(js_sys::Date::now() as i64));
+            let now_ms = js_sys::Date::now() as i64;
+            _ = storage().map(|storage| storage.set_item(&self.saved_time_key(), &now_ms.to_string()));
+            self.saved_ms.set(Some(now_ms));
         }
         self.save_error.set(response.err().map(|notice| error_message("Not saved", &notice)));
         self.is_saving.set_value(false);
