@@ -70,7 +70,7 @@ fn the_chips_are_the_recorded_results_and_open_their_runs() {
     let page = answer(&learner, &[("length", "hour")]);
     assert!(row(&page, "Deployment").contains("Not measured"));
     assert!(page.nights_html.contains("haven’t measured a job that takes an hour"));
-    assert!(page.nights_html.contains("href=\"/lesson/times\""));
+    assert!(page.nights_html.contains("href=\"/lesson/times?period="));
 }
 
 #[test]
