@@ -102,8 +102,8 @@ impl ExerciseSession {
         // submission.
         window().location().search().ok().filter(String::is_empty)?;
         let storage = storage()?;
-        let saved_ms = storage.get_item(&self.saved_time_key()).ok()?.and_then(|ms| ms.parse::<f64>().ok());
-        let requested_ms = window().performance()?.time_origin();
+        let saved_ms = storage.get_item(&self.saved_time_key()).ok()?.and_then(|ms| ms.parse::<i64>().ok());
+        let requested_ms = window().performance()?.time_origin() as i64;
         if saved_ms.is_some_and(|saved_ms| saved_ms < requested_ms) {
             return None;
         }

@@ -362,7 +362,7 @@ async fn a_draft_that_is_saved_while_the_page_loads_is_shown() {
     );
     one.until("the old page", "return !!old.document.querySelector('[data-hydrated]')").await;
     let choose = "const select = old.document.querySelector(`[name='story6.strategy']`);
-        select.value = 'redlock';
+        select.value = [...select.options].find(option => option.text === 'Redlock').value;
         select.dispatchEvent(new old.Event('change', { bubbles: true }))";
     one.script(choose).await;
     one.until("the saved draft", "return old.document.body.textContent.includes('Draft saved')").await;
