@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
 
-use super::data::{ExerciseData, ExerciseResults, ExerciseSpec, Grading};
+use super::data::{AnswerKind, ExerciseData, ExerciseResults, ExerciseSpec, Grading};
 use super::form_answer::FormAnswer;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
@@ -95,19 +95,21 @@ impl ExerciseSession {
         format!("{}/saved", self.storage_key())
     }
 
-    /// The text that the learner typed on an earlier visit, unless the server had it when this page was requested. In a
+    fn stored_saved_ms(self) -> Option<i64> {
+        storage()?.get_item(&self.saved_time_key()).ok()??.parse().ok()
+    }
+
+    /// The text that the learner typed last, in any tab, unless the server had it when this page was requested. In a
     /// reload, the old page can still save its draft after the server has made the new one.
     pub fn unsaved_draft(self) -> Option<String> {
         // Ignore the unsaved draft if the URL has a query string, which selects the starter code or an earlier
         // submission.
         window().location().search().ok().filter(String::is_empty)?;
-        let storage = storage()?;
-        let saved_ms = storage.get_item(&self.saved_time_key()).ok()?.and_then(|ms| ms.parse::<i64>().ok());
         let requested_ms = window().performance()?.time_origin() as i64;
-        if saved_ms.is_some_and(|saved_ms| saved_ms < requested_ms) {
+        if self.stored_saved_ms().is_some_and(|saved_ms| saved_ms < requested_ms) {
             return None;
         }
-        storage.get_item(&self.storage_key()).ok()?
+        storage()?.get_item(&self.storage_key()).ok()?
     }
 
     /// Records an edit. The browser keeps a copy, in case the server does not get the text in time.
@@ -135,12 +137,33 @@ impl ExerciseSession {
     /// Fills in the form from a draft that never reached the server, unless the learner is quicker.
     pub async fn restore_form(self) {
         let Some(draft) = self.unsaved_draft() else { return };
-        let restored = http::json("POST", &self.api_path("sheet"), RequestBody::Text(&draft)).await;
-        if let Ok(restored) = restored
-            && self.unsaved_draft() == Some(draft)
-        {
+        if let Some(restored) = self.form_of(&draft).await {
             self.fill(|form_answer| *form_answer = restored);
         }
+    }
+
+    /// Shows what the learner has typed in another tab, so that an edit here does not overwrite it. The other tab saves
+    /// it.
+    pub async fn follow_other_tab(self) {
+        let Some(draft) = self.unsaved_draft() else { return };
+        if draft != *self.text.read_untracked() {
+            if self.has_form() {
+                let Some(form_answer) = self.form_of(&draft).await else { return };
+                self.form_answer.set(form_answer);
+            }
+            self.text.set(draft);
+        }
+        self.saved_ms.set(self.stored_saved_ms());
+    }
+
+    pub fn has_form(self) -> bool {
+        !matches!(self.task.read_value().answer_kind, AnswerKind::Code)
+    }
+
+    /// Has the server read a draft. Returns `None` if it cannot, or if there is a newer draft by then.
+    async fn form_of(self, draft: &str) -> Option<FormAnswer> {
+        let form_answer = http::json("POST", &self.api_path("sheet"), RequestBody::Text(draft)).await.ok()?;
+        (self.unsaved_draft()? == draft).then_some(form_answer)
     }
 
     /// Makes the moves of a run on the stage the answer to one part.

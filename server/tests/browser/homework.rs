@@ -345,32 +345,6 @@ async fn choose_is_a_form() {
     one.close().await;
 }
 
-/// A second window plays the old page of a reload, which can still save after the server has made the new one.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn a_draft_that_is_saved_while_the_page_loads_is_shown() {
-    let lab = Served::start();
-    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
-    let hold_hydration = "const gate = new Promise(open => { window.openGate = open });
-        const instantiate = WebAssembly.instantiateStreaming;
-        WebAssembly.instantiateStreaming = (...all) => gate.then(() => instantiate(...all))";
-    one.before_each_page(hold_hydration).await;
-    one.client.goto(&format!("{}/homework/choose", lab.url)).await.unwrap();
-    assert_eq!(
-        one.script("window.old = open(location.href); return !!document.querySelector('[data-hydrated]')").await,
-        false
-    );
-    one.until("the old page", "return !!old.document.querySelector('[data-hydrated]')").await;
-    let choose = "const select = old.document.querySelector(`[name='story6.strategy']`);
-        select.value = [...select.options].find(option => option.text === 'Redlock').value;
-        select.dispatchEvent(new old.Event('change', { bubbles: true }))";
-    one.script(choose).await;
-    one.until("the saved draft", "return old.document.body.textContent.includes('Draft saved')").await;
-    one.script("old.close(); openGate()").await;
-    one.wait_for_text("[name='story6.strategy'] :checked", "Redlock").await;
-    one.close().await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {

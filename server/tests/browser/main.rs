@@ -12,6 +12,7 @@ mod cargo_leptos;
 mod chrome;
 mod click_order;
 mod device;
+mod drafts;
 mod engines;
 mod every_page;
 mod faults;

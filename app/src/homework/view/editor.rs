@@ -83,7 +83,7 @@ pub(super) fn CodeArea(
         }
         is_hydrated.set(true);
     });
-    // Only a draft that is restored differs from what the learner has typed.
+    // Only a draft that is restored, or comes from another tab, differs from what the learner has typed.
     Effect::new(move |_| {
         if let Some(area) = area.get().filter(|area| is_hydrated.get() && area.value() != *text.read()) {
             area.set_value(&text.read());

@@ -25,14 +25,19 @@ use result::ResultPanel;
 #[island]
 pub(crate) fn ExerciseView(data: ExerciseData) -> impl IntoView {
     let answer_kind = data.task.answer_kind.clone();
-    let has_form = !matches!(answer_kind, AnswerKind::Code);
     let session = ExerciseSession::new(data);
     Effect::new(move |_| {
         if session.is_grading.get_untracked() {
             leptos::task::spawn_local(session.resume_grading());
         }
-        if has_form {
+        if session.has_form() {
             leptos::task::spawn_local(session.restore_form());
+        }
+        // A page that comes back from the browser's history has missed the changes of the storage.
+        for event in ["storage", "pageshow"] {
+            let listener =
+                window_event_listener_untyped(event, move |_| leptos::task::spawn_local(session.follow_other_tab()));
+            on_cleanup(move || listener.remove());
         }
     });
     let content = match answer_kind {
