@@ -161,7 +161,7 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_whole() {
     one.press("Make Redis keep its data").await;
     one.wait_for_text(".recipe-notes details[open]", "appendonly yes").await;
     assert_eq!(one.accessibility_problems(None).await, Vec::<String>::new());
-    one.navigate_by(".own-nights a[href$='kill-in-job']").await;
+    one.navigate_by(".own-nights a[href*='kill-in-job']").await;
     one.wait_for_text("main", "Never paid").await;
     one.client.back().await.unwrap();
     one.wait_for("[name=key][value=no]:checked").await;

@@ -90,6 +90,22 @@ fn shedlock_ends_the_six_nights_as_in_the_finale() {
 }
 
 #[test]
+fn a_night_opens_at_its_own_tick_if_later_ticks_end_worse() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let recorded: Gallery = serde_json::from_str(include_str!("../../../gallery/recorded/recipes.json")).unwrap();
+    let verdict = &recorded["shedlock"].faults[&Trial::KillAfterEffect].verdict;
+    let struck_ms = verdict.strikes[0].tick_ms.unwrap();
+    assert!(verdict.worst_tick > Some(struck_ms), "the dead replica's lease should hold up the next tick");
+
+    let page = answer(&learner, &[("worse", "twice")]);
+    let night = row(&page, "Crash after paying");
+    assert!(night.contains("Paid once") && night.contains(&format!("?tick={struck_ms}\"")), "{night}");
+    assert!(run_of(&lab, night).contains("?at="));
+    assert!(page.nights_html.contains("A whole recording can end worse"));
+}
+
+#[test]
 fn the_fixed_job_pays_each_night_exactly_once_on_real_shedlock() {
     let lab = Served::start();
     let page = answer(&Learner::new(&lab), &[("worse", "twice")]);

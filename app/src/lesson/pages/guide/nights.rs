@@ -40,6 +40,8 @@ struct NightRow {
     result: Option<(Summary, Vec<String>)>,
     /// The address of the recorded run.
     path: Option<String>,
+    /// The tick at which that run opens, instead of its worst.
+    tick_ms: Option<i64>,
 }
 
 impl NightRow {
@@ -54,7 +56,8 @@ impl NightRow {
         });
         let path =
             recorded_app.runs.contains(&trial).then(|| format!("/systems/{}/{}", recorded_app.name, trial.name()));
-        NightRow { title: trial.title(), detail: trial.detail(), result, path }
+        let tick_ms = verdict(recorded_app, trial).filter(|_| is_night(trial)).and_then(struck_tick);
+        NightRow { title: trial.title(), detail: trial.detail(), result, path, tick_ms }
     }
 
     /// Narrows the row to one strike of its run.
@@ -75,7 +78,10 @@ impl NightRow {
         };
         let content = view! { <span><b>{self.title}</b><small>{self.detail}</small></span>{result} };
         match self.path {
-            Some(path) => view! { <li><a href=path>{content}<Icon name="right" /></a></li> }.into_any(),
+            Some(mut path) => {
+                path.extend(self.tick_ms.map(|ms| format!("?tick={ms}")));
+                view! { <li><a href=path>{content}<Icon name="right" /></a></li> }.into_any()
+            }
             None => view! { <li><div>{content}</div></li> }.into_any(),
         }
     }
@@ -83,6 +89,12 @@ impl NightRow {
 
 fn verdict(recorded_app: &RecordedApp, trial: Trial) -> Option<&AppVerdict> {
     Some(&recorded_app.results.faults.get(&trial)?.verdict)
+}
+
+/// The tick that a night's result is about, if the run's worst tick is one that was only held up behind it.
+fn struck_tick(verdict: &AppVerdict) -> Option<i64> {
+    let worst = verdict.strikes.iter().min_by_key(|strike_result| Reverse(strike_result.nightly_outcome()))?;
+    worst.tick_ms.filter(|_| verdict.outcome.as_ref().is_some_and(|run| run.outcome != worst.nightly_outcome()))
 }
 
 /// The finale strikes only the replica that runs the job, but the test also one that waits for its tick. Returns the
@@ -114,13 +126,14 @@ fn rows(job: &JobProfile, recorded_app: &RecordedApp) -> (Vec<NightRow>, Vec<Nig
             _ => ("Crash before the tick", "A replica dies while it waits, and comes back after the tick"),
         };
         // A run opens at its worst tick, which here is the waiting replica's.
-        let path = row.path.as_ref().zip(holder.tick_ms).map(|(path, ms)| format!("{path}?tick={ms}"));
-        nights.push(NightRow { path, ..row.narrowed_to(holder) });
+        nights.push(NightRow { tick_ms: holder.tick_ms, ..row.narrowed_to(holder) });
         others.push(NightRow { title, detail, ..NightRow::of(recorded_app, trial) }.narrowed_to(waiter));
     }
     for trial in Trial::ALL.into_iter().filter(|trial| !is_night(*trial) && *trial != Trial::Healthy) {
         match why_not_measured(job, trial) {
-            Some(detail) => others.push(NightRow { title: trial.title(), detail, result: None, path: None }),
+            Some(detail) => {
+                others.push(NightRow { title: trial.title(), detail, result: None, path: None, tick_ms: None })
+            }
             None if recorded_app.not_applicable(trial).is_some() => {}
             None if trial == Trial::AllDown => {
                 others.push(NightRow { detail: outage_detail(job), ..NightRow::of(recorded_app, trial) })
@@ -198,6 +211,10 @@ pub(super) fn panels(job: &JobProfile, schedule: Option<&CronSchedule>, recorded
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
             <p>{method_note(job, recorded_app)}{has_lock_times.then(|| times_link(job.lock_times(schedule)))}{skipped_note}</p>
             {list(nights)}
+            <p class="no-print">
+                "A whole recording can end worse than its night here. It also counts the ticks that were held up behind the \
+                 fault, and it may repeat the fault while a replica is only waiting."
+            </p>
         </section>
         <details class="panel">
             <summary><b>"What else we tried"</b><small>{other_faults_summary(&others)}</small></summary>
