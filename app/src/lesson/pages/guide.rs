@@ -93,9 +93,7 @@ fn warning(text: &str) -> AnyView {
 fn times_link(times: Option<Times>) -> AnyView {
     let href = times.map_or(times::PATH.to_owned(), times::compose::address);
     let ending = match times {
-        Some(Times { period_ms: LONGEST_PERIOD_MS, .. }) => {
-            " with a period of a week, which gives the same results as any longer one."
-        }
+        Some(Times { period_ms: LONGEST_PERIOD_MS, .. }) => " with a period of a week, the longest that the lab plays.",
         _ => ".",
     };
     view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>{ending}</span> }.into_any()

@@ -98,7 +98,8 @@ impl TimesField {
         let ms = duration::read(text).map_err(|error| self.explain(error))?;
         if self == TimesField::Period && ms > max_ms {
             return Err(format!(
-                "Write `{}` for any longer period. No run or lock here lasts that long, so the results are the same.",
+                "Write `{}` for any longer period. No run or lock here lasts that long, so the results are the same \
+                 unless a timer is several days late.",
                 words(max_ms)
             ));
         }
