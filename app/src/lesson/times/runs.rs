@@ -102,7 +102,8 @@ fn listing(code: Option<LockCode>) -> AnyView {
         <p>
             "Lock times alone can’t recover a tick after a crash, or prevent every double payment. For that you need a \
              retry and an idempotency key, and "
-            <a href="/lesson/guide">"the guide has the code for your job"</a>"."
+            <a href="/lesson/guide">"the guide has the code for your job"</a>
+            ". It comes with lock times of its own, so put yours in if you prefer them."
         </p>
     }
     .into_any()
