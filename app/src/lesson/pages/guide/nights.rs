@@ -22,7 +22,7 @@ use crate::ui::outcome;
 /// Each night of the finale, the fault of `aegis app test` that plays it, and what happens there.
 const NIGHTS: [(Incident, Trial, &str); 6] = [
     (Incident::WakeTogether, Trial::Race, "A and B get the tick at once"),
-    (Incident::LateTimer, Trial::LateTimer, "B wakes just after A has finished"),
+    (Incident::LateTimer, Trial::LateTimer, "One replica wakes just after the other has finished"),
     (Incident::LongJob, Trial::LongJob, "It is still running when the next tick is due"),
     (Incident::CrashBeforePaying, Trial::KillInJob, "A replica dies just before it pays"),
     (Incident::CrashAfterPaying, Trial::KillAfterEffect, "A replica dies before it can finish"),
@@ -112,8 +112,13 @@ fn rows(job: &JobProfile, recorded_app: &RecordedApp) -> (Vec<NightRow>, Vec<Nig
     let mut nights = Vec::new();
     let mut others = Vec::new();
     for (night, trial, detail) in NIGHTS {
-        // The finale's long job outlasts its lease, but the test's outlasts its period.
-        let title = if trial == Trial::LongJob { "Job longer than its period" } else { night.title() };
+        let title = match trial {
+            // The finale's long job outlasts its lease, but the test's outlasts its period.
+            Trial::LongJob => "Job longer than its period",
+            // In the finale it is always B's timer, but the test delays each in turn.
+            Trial::LateTimer => trial.title(),
+            _ => night.title(),
+        };
         let row = NightRow { title, detail, ..NightRow::of(recorded_app, trial) };
         let Some((holder, waiter)) = verdict(recorded_app, trial).and_then(holder_and_waiter) else {
             nights.push(row);
