@@ -21,6 +21,8 @@ pub struct ExerciseData {
     pub form_answer: FormAnswer,
     /// When the draft was saved, in milliseconds since the Unix epoch.
     pub saved_ms: Option<i64>,
+    /// Whether `text` is an earlier submission or the starter code, which the learner opened in place of the draft.
+    pub hides_draft: bool,
     pub grading: Option<Grading>,
     pub results: ExerciseResults,
 }

@@ -24,6 +24,8 @@ pub struct ExercisePage {
     pub text: String,
     /// When the draft was saved, in milliseconds since the Unix epoch.
     pub saved_ms: Option<i64>,
+    /// Whether `text` is an earlier submission or the starter code, which the learner opened in place of the draft.
+    pub hides_draft: bool,
     /// The submission whose result is shown.
     pub shown: Option<SubmissionView>,
     /// All submissions, newest first.
@@ -89,6 +91,7 @@ impl ExercisePage {
             text: form_answer.as_ref().map_or_else(|| self.text.clone(), |form_answer| form_answer.text()),
             form_answer: form_answer.unwrap_or_default(),
             saved_ms: self.saved_ms,
+            hides_draft: self.hides_draft,
             grading: self.grading.clone(),
             results: self.results(),
         }

@@ -27,6 +27,8 @@ pub(super) struct ExerciseSession {
     pub form_answer: RwSignal<FormAnswer>,
     /// When the draft was saved, in milliseconds since the Unix epoch. `None` while it has unsaved changes.
     pub saved_ms: RwSignal<Option<i64>>,
+    /// Whether the answer is an earlier submission or the starter code, and has not replaced the draft yet.
+    pub hides_draft: RwSignal<bool>,
     pub save_error: RwSignal<Option<String>>,
     pub grading_error: RwSignal<Option<String>>,
     pub grading: RwSignal<Option<Grading>>,
@@ -48,6 +50,7 @@ impl ExerciseSession {
             text,
             form_answer: RwSignal::new(data.form_answer),
             saved_ms: RwSignal::new(data.saved_ms),
+            hides_draft: RwSignal::new(data.hides_draft),
             save_error: RwSignal::new(None),
             grading_error: RwSignal::new(None),
             grading,
@@ -177,6 +180,7 @@ impl ExerciseSession {
     /// Removes the URL's query string, so that a reload shows the draft instead of the starter code or an earlier
     /// submission.
     fn clear_query(self) {
+        self.hides_draft.set(false);
         if window().location().search().is_ok_and(|query| !query.is_empty()) {
             _ = window()
                 .history()

@@ -19,6 +19,7 @@ fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
         progress: HomeworkProgress { exercises: [(slug.to_owned(), exercise_progress)].into() },
         text: text.to_owned(),
         saved_ms: None,
+        hides_draft: false,
         attempts: shown.clone().into_iter().collect(),
         shown,
         steps: Vec::new(),

@@ -1,4 +1,4 @@
-//! Browser tests of a homework draft that two windows have open at once.
+//! Browser tests of what could overwrite a homework draft: a second window, or another answer in its place.
 
 use crate::common::served::Served;
 use crate::device::InputDevice;
@@ -61,6 +61,37 @@ async fn an_edit_keeps_what_was_typed_in_another_window() {
     one.script(CHOOSE_REDLOCK).await;
     one.wait_for_text("[name='story6.strategy'] :checked", "Redlock").await;
     one.script("other.close()").await;
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn another_answer_warns_until_it_has_replaced_the_draft() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
+    let open = async |query: &str| {
+        one.client.goto(&format!("{}/homework/release{query}", lab.url)).await.unwrap();
+        one.wait_for(".editor.live").await;
+    };
+    let warns = "return document.getElementById('h-other').checkVisibility()";
+    open("").await;
+    one.write("#h-text", "return 1").await;
+    one.press_selector("#h-grade").await;
+    one.wait_for("#h-result [aria-label=Result]").await;
+    one.write("#h-text", "-- new work").await;
+    one.wait_for_text("#h-kept", "Draft saved").await;
+    assert_eq!(one.script(warns).await, false);
+
+    open("?text=starter").await;
+    assert_eq!(one.script(warns).await, true);
+    one.navigate_by("#h-other a").await;
+    assert_eq!(one.script("return document.getElementById('h-text').value").await, "-- new work");
+
+    open("?attempt=1").await;
+    assert_eq!(one.script(warns).await, true);
+    one.write("#h-text", "return 2").await;
+    one.wait_for_text("#h-kept", "Draft saved").await;
+    assert_eq!(one.script(warns).await, false);
     one.close().await;
 }
 

@@ -29,6 +29,10 @@ pub(super) fn answer_form(session: ExerciseSession, body: AnyView, footer_start:
     let action = format!("{}#h-result", session.path());
     view! {
         <form class="panel" aria-label="Your answer" method="post" action=action id="h-form" on:submit=submit>
+            <p id="h-other" hidden=move || !session.hides_draft.get()>
+                "This answer replaces your draft as soon as you change or grade it. "
+                <a href=session.path()>"Back to your draft"</a>
+            </p>
             {body}
             <p class="bad" id="h-error" role="alert">
                 {reactive(move || session.grading_error.get().or(session.save_error.get()))}

@@ -138,13 +138,14 @@ async fn page(
                 let attempt = page.attempts.iter().find(|attempt| attempt.number == number).cloned();
                 let attempt = attempt.ok_or(ApiError::NotFound("attempt"))?;
                 // The editor shows an old submission instead of the draft, so hide the draft's save time.
-                Ok(ExercisePage { text: attempt.text.clone(), saved_ms: None, shown: Some(attempt), ..page })
+                let text = attempt.text.clone();
+                Ok(ExercisePage { text, saved_ms: None, hides_draft: true, shown: Some(attempt), ..page })
             }
             (None, Some("starter")) => {
                 let control = app.homework.control().await.map_err(ApiError::lab)?;
                 let text = scripts::opening_text(&control, &learner.0, exercise, None).await.map_err(ApiError::lab)?;
                 let text = scripts::with_settings_of(&page.text, exercise, text);
-                Ok(ExercisePage { text, saved_ms: None, shown: None, ..page })
+                Ok(ExercisePage { text, saved_ms: None, hides_draft: true, shown: None, ..page })
             }
             (None, _) => Ok(page),
         }
@@ -318,6 +319,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
         progress: homework_progress,
         // A text with a newer script in it is not the saved draft.
         saved_ms: draft.filter(|draft| draft.text == text).map(|draft| draft.saved_at.timestamp_millis()),
+        hides_draft: false,
         text,
         shown: attempts.first().cloned(),
         attempts,
