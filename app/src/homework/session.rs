@@ -115,13 +115,23 @@ impl ExerciseSession {
         storage()?.get_item(&self.storage_key()).ok()?
     }
 
-    /// Records an edit. The browser keeps a copy, in case the server does not get the text in time.
-    pub fn edit(self, text: String) {
+    fn keep_copy(self, text: &str) {
         if let Some(storage) = storage()
-            && storage.set_item(&self.storage_key(), &text).is_ok()
+            && storage.set_item(&self.storage_key(), text).is_ok()
         {
             _ = storage.remove_item(&self.saved_time_key());
         }
+    }
+
+    fn mark_saved(self) {
+        let now_ms = js_sys::Date::now() as i64;
+        _ = storage().map(|storage| storage.set_item(&self.saved_time_key(), &now_ms.to_string()));
+        self.saved_ms.set(Some(now_ms));
+    }
+
+    /// Records an edit. The browser keeps a copy, in case the server does not get the text in time.
+    pub fn edit(self, text: String) {
+        self.keep_copy(&text);
         self.text.set(text);
         self.saved_ms.set(None);
         self.clear_query();
@@ -199,9 +209,7 @@ impl ExerciseSession {
             }
         };
         if response.is_ok() {
-            let now_ms = js_sys::Date::now() as i64;
-            _ = storage().map(|storage| storage.set_item(&self.saved_time_key(), &now_ms.to_string()));
-            self.saved_ms.set(Some(now_ms));
+            self.mark_saved();
         }
         self.save_error.set(response.err().map(|notice| error_message("Not saved", &notice)));
         self.is_saving.set_value(false);
@@ -219,8 +227,14 @@ impl ExerciseSession {
         self.grading_error.set(None);
         self.is_interrupted.set(false);
         spawn_local(async move {
-            match self.send("POST", "grading", &self.text.get_untracked()).await {
+            let text = self.text.get_untracked();
+            match self.send("POST", "grading", &text).await {
                 Ok(_) => {
+                    // The server has made the text the draft, even if it was never edited here.
+                    if text == *self.text.read_untracked() {
+                        self.keep_copy(&text);
+                        self.mark_saved();
+                    }
                     self.clear_query();
                     self.save_error.set(None);
                     reveal("#h-result");

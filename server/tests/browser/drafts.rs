@@ -1,5 +1,7 @@
 //! Browser tests of what could overwrite a homework draft: a second window, or another answer in its place.
 
+use course::homework::release;
+
 use crate::common::served::Served;
 use crate::device::InputDevice;
 use crate::learner::Learner;
@@ -87,11 +89,52 @@ async fn another_answer_warns_until_it_has_replaced_the_draft() {
     one.navigate_by("#h-other a").await;
     assert_eq!(one.script("return document.getElementById('h-text').value").await, "-- new work");
 
+    // Grading replaces the draft too, even one that only the browser has.
+    open("?text=starter").await;
+    one.script("localStorage.removeItem('draft/release/saved')").await;
+    one.press_selector("#h-grade").await;
+    one.wait_for("#h-result [aria-label=Result]").await;
+    open("").await;
+    assert_eq!(one.script("return document.getElementById('h-text').value").await, release::EXERCISE.starter);
+
     open("?attempt=1").await;
     assert_eq!(one.script(warns).await, true);
     one.write("#h-text", "return 2").await;
     one.wait_for_text("#h-kept", "Draft saved").await;
     assert_eq!(one.script(warns).await, false);
+    one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_long_form_keeps_its_warning_in_view_and_back_mixes_in_no_old_setting() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 390, 844).await;
+    let lease = "[name='settings.lease_ms']";
+    let choose_lease = async |index: usize| {
+        let choose = format!(
+            "const select = document.querySelector(`{lease}`); select.selectedIndex = {index};
+            select.dispatchEvent(new Event('change', {{ bubbles: true }}))"
+        );
+        one.script(&choose).await;
+        one.wait_for_text("#h-kept", "Draft saved").await;
+    };
+    one.client.goto(&format!("{}/homework/your-lock", lab.url)).await.unwrap();
+    one.wait_for(".editor.live").await;
+    choose_lease(1).await;
+    one.navigate_by("a[href='?text=starter']").await;
+    one.wait_for(".editor.live").await;
+    let warns = "document.getElementById('h-renew').scrollIntoView({ block: 'start', behavior: 'instant' });
+        return document.elementFromPoint(195, 15).closest('#h-other') !== null";
+    assert_eq!(one.script(warns).await, true);
+
+    choose_lease(2).await;
+    one.client.back().await.unwrap();
+    let is_newest = format!(
+        "return document.getElementById('h-other').hidden && document.querySelector('.editor.live') !== null
+            && document.getElementById('h-kept').textContent !== '' && document.querySelector(`{lease}`).selectedIndex === 2"
+    );
+    one.until("the newest setting", &is_newest).await;
     one.close().await;
 }
 

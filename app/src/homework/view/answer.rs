@@ -27,8 +27,9 @@ pub(super) fn answer_form(session: ExerciseSession, body: AnyView, footer_start:
     let is_disabled = move || session.is_grading.get().then_some("true");
     let has_shortcut = matches!(session.task.read_value().answer_kind, AnswerKind::Code | AnswerKind::Lock(_));
     let action = format!("{}#h-result", session.path());
+    // With autocomplete, the browser's Back button would fill in the choices of an older draft.
     view! {
-        <form class="panel" aria-label="Your answer" method="post" action=action id="h-form" on:submit=submit>
+        <form class="panel" aria-label="Your answer" method="post" action=action id="h-form" autocomplete="off" on:submit=submit>
             <p id="h-other" hidden=move || !session.hides_draft.get()>
                 "This answer replaces your draft as soon as you change or grade it. "
                 <a href=session.path()>"Back to your draft"</a>
