@@ -41,7 +41,7 @@ pub(super) fn download(number: u32) -> AnyView {
 }
 
 pub(super) fn read(submission: &str) -> Option<LockAnswer> {
-    LockAnswer::read(submission.trim_start_matches('\u{feff}')).ok()
+    LockAnswer::read(submission).ok()
 }
 
 /// For a lock that has passed in an earlier release, and would fail now.

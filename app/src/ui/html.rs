@@ -2,6 +2,8 @@
 //! are written as strings, because Leptos views need almost three times as long (14 ms instead of 5 ms for 200 shapes).
 //! Use components for everything else.
 
+use html_escape::{encode_double_quoted_attribute, encode_double_quoted_attribute_to_string};
+
 /// Markup under construction. [`Html::close`] closes the element that was opened last.
 ///
 /// ```
@@ -94,27 +96,13 @@ impl Html {
     }
 
     fn push_escaped(&mut self, text: &str) {
-        escape(text, &mut self.out);
+        encode_double_quoted_attribute_to_string(text, &mut self.out);
     }
 }
 
 /// Escape text for use in elements and attributes.
 pub fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    escape(text, &mut out);
-    out
-}
-
-fn escape(text: &str, out: &mut String) {
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            c => out.push(c),
-        }
-    }
+    encode_double_quoted_attribute(text).into_owned()
 }
 
 #[cfg(test)]

@@ -1,55 +1,30 @@
-//! Decodes text files as editors save them: UTF-8 with or without a byte order mark, or UTF-16, which Windows calls
-//! "Unicode". Anything else is refused, because older encodings cannot be told apart. Also makes a user's text safe
-//! to print.
+//! Turns the bytes of a user's file into text, and makes a user's text safe to print.
 
 use std::borrow::Cow;
 
+use encoding_rs::UTF_8;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 #[derive(Debug, thiserror::Error)]
-pub enum EncodingError {
-    #[error("line {line} is not valid UTF-8 (byte 0x{byte:02x}); save the file as UTF-8")]
-    Utf8 { line: usize, byte: u8 },
-    #[error("the text is not valid UTF-16; save the file as UTF-8")]
-    Utf16,
-    #[error("this is a binary file, such as a picture or an archive; choose a text file")]
-    Binary,
+#[error("line {line} is not valid UTF-8; choose a text file, and save it as UTF-8")]
+pub struct EncodingError {
+    line: usize,
 }
 
-/// Decodes a UTF-8 or UTF-16 file. The error message suggests a fix and, for UTF-8, names the invalid line.
+/// Decodes UTF-8, or the UTF-16 that a byte order mark announces. The mark is no part of the text.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
-    let utf16 = |bytes: &[u8], order: fn([u8; 2]) -> u16| {
-        let (pairs, rest) = bytes.as_chunks::<2>();
-        let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(order)).collect();
-        let text = text.ok().filter(|_| rest.is_empty());
-        text.map(Cow::Owned).ok_or(EncodingError::Utf16)
-    };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // Detect UTF-16 that has no byte order mark. Input files start with an ASCII character, which has a zero byte
-        // in UTF-16.
-        [1..=0x7f, 0, ..] => utf16(bytes, u16::from_le_bytes),
-        [0, 1..=0x7f, ..] => utf16(bytes, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] => utf8(rest),
-        _ => utf8(bytes),
+    let (text, _, has_invalid_bytes) = UTF_8.decode(bytes);
+    if !has_invalid_bytes {
+        return Ok(text);
     }
+
+    let valid_start = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+    Err(EncodingError { line: valid_start.matches('\n').count() + 1 })
 }
 
-/// Like [`decode`], but reads bytes that are not UTF-8 as Latin-1. That is only a guess, so it suits files in which
-/// nothing but the ASCII characters counts, such as a crontab.
-pub fn decode_leniently(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
-    match decode(bytes) {
-        Err(EncodingError::Utf8 { .. }) => {
-            let mut text = String::new();
-            for chunk in bytes.utf8_chunks() {
-                text += chunk.valid();
-                text.extend(chunk.invalid().iter().copied().map(char::from));
-            }
-            Ok(Cow::Owned(text))
-        }
-        decoded => decoded,
-    }
+/// Like [`decode`], but replaces invalid bytes. That suits a crontab, whose comments may be Latin-1.
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
 }
 
 /// Whether a terminal would interpret the character, or XML forbids it.
@@ -107,18 +82,6 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     })
 }
 
-fn utf8(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
-    str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| {
-        if bytes.contains(&0) {
-            return EncodingError::Binary;
-        }
-        let (before, wrong) = bytes.split_at(error.valid_up_to());
-        let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
-        let byte = wrong.first().copied().unwrap_or_default();
-        EncodingError::Utf8 { line, byte }
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -133,7 +96,7 @@ mod tests {
             [&b"\xff\xfe"[..], &little].concat(),
             [&b"\xfe\xff"[..], &big].concat(),
         ];
-        for bytes in marked.iter().chain([&little, &big, &text.as_bytes().to_vec()]) {
+        for bytes in marked.iter().chain([&text.as_bytes().to_vec()]) {
             assert_eq!(decode(bytes).unwrap(), text);
         }
         assert_eq!(decode(b"").unwrap(), "");
@@ -149,16 +112,15 @@ mod tests {
         assert_eq!(problem("{\"a\": \"b\",\nnotes"), "it is not valid JSON in line 2");
         assert_eq!([problem(" \n"), problem("{\"a\": \"b\", ")], ["it is empty or cut off"; 2]);
         assert!(problem("{\"a\": \"b\"}").starts_with("it has other fields"));
-        assert!(read(b"\x89PNG\r\n\x1a\n\0").unwrap_err().to_string().contains("binary file"));
+        assert!(read(b"\x89PNG\r\n\x1a\n\0").unwrap_err().to_string().contains("choose a text file"));
         assert!(read(b"\xef\xbb\xbf{}").is_ok() && read(b"\xff\xfe{\0}\0").is_ok());
     }
 
     #[test]
     fn other_encodings_are_refused_with_the_line() {
-        let why = decode(b"a\nb\nf\xfcr").unwrap_err().to_string();
-        assert_eq!(why, "line 3 is not valid UTF-8 (byte 0xfc); save the file as UTF-8");
-        assert!(decode(b"\x89PNG\r\n\x1a\n\0").unwrap_err().to_string().contains("binary file"));
-        assert!(decode(b"\xff\xfea\0b").unwrap_err().to_string().contains("UTF-16"));
+        let line = |bytes| decode(bytes).unwrap_err().line;
+        assert_eq!([line(b"a\nb\nf\xfcr"), line(b"\x89PNG\r\n\x1a\n\0"), line(b"\xff\xfea\0\n\0b")], [3, 1, 2]);
+        assert_eq!(decode_lossy(b"# f\xfcr\n@daily x"), "# f\u{fffd}r\n@daily x");
     }
 
     #[test]

@@ -47,6 +47,7 @@ mod sql;
 mod sql_values;
 mod your_lock;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use course::homework::lua::LuaExercise;
@@ -81,7 +82,7 @@ pub async fn grade_with_progress(
     submission: &[u8],
     progress: &GradingProgress,
 ) -> Graded {
-    let text = match decode(exercise, submission) {
+    let text = &*match decode(exercise, submission) {
         Ok(text) => text,
         Err(mistake) => return Graded::YourError(mistake),
     };
@@ -155,19 +156,21 @@ impl GraderState {
     }
 }
 
-/// Decodes a submission as UTF-8. Rejects input that is invalid, empty or too long. Also rejects NUL bytes, because
-/// some stores stop reading there.
-fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mistake> {
+/// Decodes a submission. Rejects input that is invalid, empty or too long. Also rejects NUL bytes, because some stores
+/// stop reading there.
+fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<Cow<'a, str>, Mistake> {
     let refused = |message: String| Err(Mistake { message, ..Mistake::default() });
+    let decoded = engine::text::decode(submission);
+
+    // The length comes first, because a long file may have been cut in the middle of a character.
     let max_bytes = exercise.language.max_bytes();
-    // Strip the byte order mark that some editors write.
-    let submission = submission.strip_prefix(b"\xef\xbb\xbf").unwrap_or(submission);
-    if submission.len() > max_bytes {
+    if decoded.as_ref().map_or(submission.len(), |text| text.len()) > max_bytes {
         return refused(format!("the answer is too long; at most {max_bytes} bytes are allowed"));
     }
-    let text = match std::str::from_utf8(submission) {
+
+    let text = match decoded {
         Ok(text) => text,
-        Err(error) => return refused(format!("the answer is not valid UTF-8 at byte {}", error.valid_up_to() + 1)),
+        Err(error) => return refused(error.to_string()),
     };
     if let Some(index) = text.find('\0') {
         return refused(format!("the answer contains a NUL character at byte {}", index + 1));

@@ -71,7 +71,7 @@ pub async fn play_case(
     answer: &str,
     case: TestCase,
 ) -> Result<Result<Vec<Event>, Mistake>, LabError> {
-    let answer = match decode(exercise, answer.as_bytes()) {
+    let answer = &*match decode(exercise, answer.as_bytes()) {
         Ok(answer) => answer,
         Err(mistake) => return Ok(Err(mistake)),
     };

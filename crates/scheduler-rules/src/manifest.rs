@@ -6,7 +6,6 @@ use std::num::NonZeroU16;
 use domain::application::{Profile, Store, StoreSet};
 use domain::item;
 use scenario::FileProblem;
-use scenario::cron::foreign::is_kubernetes;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 use scenario::read::values;
@@ -38,9 +37,6 @@ const OTHER_STORE_HINT: &str = "store = \"other\", and at the end of the file a 
     `aegis app example spring-shedlock-mariadb demo` writes a whole example";
 const MONGO_HINT: &str = r#"store = "other", and at the end of the file a table [other_store] with a line such as run = "mongod --dbpath ${AEGIS_STORE_FOLDER} --port ${AEGIS_STORE_PORT}""#;
 
-const KUBERNETES_HINT: &str = "this is a Kubernetes manifest, which Aegis does not read. It starts your program itself, \
-    without a cluster: write an aegis.toml with `aegis app example FOLDER`, and put the container's command into `run`";
-
 /// A program and its arguments.
 pub type CommandLine = Vec<String>;
 
@@ -70,10 +66,6 @@ impl Manifest {
     pub fn parse(text: &str) -> Result<Manifest, Vec<FileProblem>> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
-        if !problems.is_empty() && is_kubernetes(text) {
-            problems = Problems::default();
-            problems.add(&(0..0), KUBERNETES_HINT, "");
-        }
         let manifest = if problems.is_empty() { read_manifest(&root, &mut problems) } else { None };
         manifest.filter(|_| problems.is_empty()).ok_or_else(|| problems.in_text(text))
     }

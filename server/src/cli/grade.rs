@@ -12,8 +12,8 @@ use domain::grading::NightResult;
 use domain::strategy::your_lock::Script;
 use engine::lab::{Lab, LabConfig};
 use engine::protocol::adapter::AdapterProgram;
+use engine::output;
 use engine::run::export::Export;
-use engine::{output, text};
 use grader::commented;
 use scenario::Scenario;
 use testers::matrix::report::default_folder;
@@ -95,9 +95,6 @@ fn read_request(args: &Args) -> Result<GradeRequest, Vec<String>> {
     }
     let submission =
         command::contents(&file, MAX_FILE_BYTES).map_err(|error| vec![format!("{}: {error}", file.display())])?;
-    // If decoding fails, pass on the original bytes, so that the grader can report the first invalid one.
-    let decoded = text::decode(&submission).ok().map(|text| text.into_owned().into_bytes());
-    let submission = decoded.unwrap_or(submission);
     Ok(GradeRequest { exercise, submission, program: None, json: args.json })
 }
 

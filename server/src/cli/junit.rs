@@ -1,18 +1,15 @@
 //! Writes JUnit reports, which continuous integration services can display.
 
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
 use domain::guard::guard_name;
 use domain::matrix::Coverage;
 use engine::text::shortened;
-use html_escape::encode_double_quoted_attribute as escape;
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use testers::matrix::cell::MeasuredCell;
 use testers::matrix::report::{Matrix, describe, shortfall};
-
-/// The report of a command that measured nothing, for example because an adapter could not be loaded.
-pub(super) const NOT_MEASURED: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
-<testsuite name="aegis" tests="1" failures="0" errors="1" skipped="0">
-  <testcase classname="own" name="protocol check"><error message="Nothing was measured. The output of aegis says why."/></testcase>
-</testsuite>
-"#;
 
 pub(super) struct JunitCase {
     pub class: String,
@@ -22,39 +19,49 @@ pub(super) struct JunitCase {
     pub lines: Vec<String>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
-#[strum(serialize_all = "lowercase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum JunitStatus {
-    #[strum(serialize = "system-out")]
     Passed,
     Failure,
     Error,
     Skipped,
 }
 
-/// `shortened` also replaces the characters that XML does not allow even when escaped.
-fn xml_text(text: &str) -> String {
-    escape(&shortened(text, 2000)).into_owned()
+pub(super) fn write(file: &Path, cases: &[JunitCase]) -> io::Result<()> {
+    let mut suite = TestSuite::new("aegis");
+    suite.add_test_cases(cases.iter().map(JunitCase::to_test_case));
+
+    let mut report = Report::new("aegis");
+    report.add_test_suite(suite).serialize(File::create(file)?).map_err(io::Error::other)
 }
 
-pub(super) fn suite(cases: &[JunitCase]) -> String {
-    let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
-    let [failures, errors, skipped] = [JunitStatus::Failure, JunitStatus::Error, JunitStatus::Skipped].map(count);
-    let tests = cases.len();
-    let mut xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".to_owned();
-    xml += &format!(
-        r#"<testsuite name="aegis" tests="{tests}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#
-    );
-    for JunitCase { class, name, verdict, lines } in cases {
-        let element: &str = verdict.into();
-        let [class, name] = [class, name].map(|text| xml_text(text));
-        let lines: Vec<String> = lines.iter().map(|line| xml_text(line)).collect();
-        let message_line = lines.first().filter(|_| *verdict != JunitStatus::Passed);
-        let message = message_line.map(|line| format!(" message=\"{line}\"")).unwrap_or_default();
-        xml += &format!("\n  <testcase classname=\"{class}\" name=\"{name}\">");
-        xml += &format!("<{element}{message}>{}</{element}></testcase>", lines.join("\n"));
+impl JunitCase {
+    /// The only case of a command that measured nothing, for example because an adapter could not be loaded.
+    pub(super) fn not_measured() -> JunitCase {
+        let lines = vec!["Nothing was measured. The output of aegis says why.".to_owned()];
+        JunitCase { class: "own".to_owned(), name: "protocol check".to_owned(), verdict: JunitStatus::Error, lines }
     }
-    xml + "\n</testsuite>\n"
+
+    fn to_test_case(&self) -> TestCase {
+        // This also replaces the characters that XML does not allow even when escaped.
+        let clean = |text: &String| shortened(text, 2000);
+        let lines: Vec<String> = self.lines.iter().map(clean).collect();
+
+        let mut status = match self.verdict {
+            JunitStatus::Passed => TestCaseStatus::success(),
+            JunitStatus::Failure => TestCaseStatus::non_success(NonSuccessKind::Failure),
+            JunitStatus::Error => TestCaseStatus::non_success(NonSuccessKind::Error),
+            JunitStatus::Skipped => TestCaseStatus::skipped(),
+        };
+        status.set_message(lines.first().cloned().unwrap_or_default()).set_description(lines.join("\n"));
+
+        let mut case = TestCase::new(clean(&self.name), status);
+        case.set_classname(clean(&self.class));
+        if self.verdict == JunitStatus::Passed {
+            case.set_system_out(lines.join("\n"));
+        }
+        case
+    }
 }
 
 pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<JunitCase> {

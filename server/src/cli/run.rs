@@ -123,12 +123,6 @@ fn read_scenario(path: &Path, file: &str) -> Result<Scenario, String> {
     } else {
         text::decode(&bytes).map_err(|why| format!("{file}: {why}"))?.into_owned()
     };
-    if text.trim_start().starts_with('{') && !scenario::cron::foreign::is_kubernetes(&text) {
-        return Err(format!(
-            "{file}: this is JSON, perhaps a recorded run, but scenarios are TOML (see aegis format). Recorded runs \
-             can be imported on the lab's page /runs"
-        ));
-    }
     let scenario = Scenario::parse(&text).map_err(|problems| FileProblem::render_all(&problems, file))?;
     super::schedule::warn(&scenario.setup.schedules, scenario.setup.start_time.as_deref());
     Ok(scenario)

@@ -77,7 +77,7 @@ impl TesterOptions {
                 file.display()
             ));
         }
-        fs::write(file, junit::NOT_MEASURED)
+        junit::write(file, &[JunitCase::not_measured()])
             .map_err(|error| format!("--junit {}: {error}; choose a writable file", file.display()))
     }
 
@@ -92,7 +92,7 @@ impl TesterOptions {
     pub fn publish(&self, report: &dyn TestReport) -> u8 {
         output::line(if self.json { report.json().to_string() } else { report.text() });
         if let Some(file) = &self.junit
-            && let Err(error) = fs::write(file, junit::suite(&report.cases()))
+            && let Err(error) = junit::write(file, &report.cases())
         {
             output::error(format_args!("{}: {error}", file.display()));
             return EXIT_INCONCLUSIVE;

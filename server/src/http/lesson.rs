@@ -30,7 +30,6 @@ use course::lesson::advice::JobProfile;
 use course::lesson::learner_test::LearnerTest;
 use course::lesson::{LessonStep, legacy};
 use engine::run::log::RunId;
-use engine::text;
 use tokio::time::timeout;
 
 use super::App;
@@ -331,7 +330,6 @@ async fn export(State(app): State<App>, learner: Learner) -> Result<impl IntoRes
 }
 
 async fn import(State(app): State<App>, learner: Learner, file: Bytes) -> Result<StatusCode, ApiError> {
-    let file = text::decode(&file).map_err(|error| ApiError::Bad(error.to_string()))?;
-    app.tutor.import(&learner.0, file.as_bytes()).await?;
+    app.tutor.import(&learner.0, &file).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -17,7 +17,6 @@ use domain::event::{EndReason, Event};
 use engine::run::export::{Export, ImportError};
 use engine::run::log::{Log, end_copy, new_run_id};
 use engine::run::script;
-use engine::text;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tower_http::compression::{CompressionLayer, CompressionLevel, Predicate};
@@ -231,8 +230,7 @@ async fn import(
 
 async fn import_file(app: &App, learner: &Learner, body: Bytes) -> Result<(StatusCode, Json<Value>), ApiError> {
     let parsed = tokio::task::spawn_blocking(move || {
-        let text = text::decode(&body).map_err(|error| ApiError::Bad(error.to_string()))?;
-        let export = Export::read(text.as_bytes()).map_err(invalid)?;
+        let export = Export::read(&body).map_err(invalid)?;
         let scenario = export.scenario.clone();
         // Use a new id, because the id in the file may belong to another run, even to a live one.
         Ok::<_, ApiError>((scenario, export.with_run_id(new_run_id()).map_err(invalid)?))

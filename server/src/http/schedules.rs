@@ -66,7 +66,7 @@ struct Import {
 
 async fn read_crontab(Query(import): Query<Import>, file: Bytes) -> Result<Json<Imported>, ApiError> {
     Zone::parse(&import.time_zone).map_err(|error| ApiError::Bad(error.to_string()))?;
-    let text = text::decode_leniently(&file).map_err(|error| ApiError::Bad(error.to_string()))?.into_owned();
+    let text = text::decode_lossy(&file).into_owned();
     let existing: Vec<Schedule> = serde_json::from_str(&import.existing)
         .map_err(|error| ApiError::Bad(format!("`existing` must be a list of schedules: {error}")))?;
     let read = move || crontab::read(&text, &import.time_zone, &existing);

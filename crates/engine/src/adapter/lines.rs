@@ -29,7 +29,7 @@ impl<R: AsyncRead + Unpin> Lines<R> {
         let newline_index = search_start + self.buffer[search_start..].iter().position(|byte| *byte == b'\n')?;
         self.searched_bytes = 0;
         let line = self.buffer.split_to(newline_index + 1);
-        Some(String::from_utf8_lossy(&line).trim_start_matches('\u{feff}').trim_end().to_owned())
+        Some(crate::text::decode_lossy(&line).trim_end().to_owned())
     }
 
     pub(super) fn unfinished_line(&self) -> &[u8] {

@@ -3,7 +3,6 @@
 
 pub mod check;
 mod lines;
-pub mod shebang;
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -40,8 +39,6 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 pub enum AdapterFailure {
     #[error("cannot be started: {0}: {1}{remedy}", remedy = start_remedy(.1))]
     Start(String, std::io::Error),
-    #[error("cannot be started: {script} {mistake}, or name its interpreter, as in `python3 adapter.py`")]
-    Shebang { script: String, mistake: String },
     #[error("exited by itself ({0})")]
     Exited(std::process::ExitStatus),
     #[error("closed its standard output")]
@@ -60,12 +57,12 @@ fn start_remedy(error: &std::io::Error) -> &'static str {
     match error.raw_os_error().map(Errno::from_raw) {
         Some(Errno::ENOENT) => {
             ". Name a program on the PATH, as in `python3 adapter.py`. No shell runs the command, so `cd` and `&&` do not \
-             work"
+             work. If you name a script, its first line must be `#!` and an existing interpreter, with a Unix line end"
         }
         Some(Errno::EACCES) => {
             ". Make it executable with `chmod +x`, or name its interpreter, as in `python3 adapter.py`"
         }
-        Some(Errno::ENOEXEC) => ". The file does not start with `#!`. Name its interpreter, as in `python3 adapter.py`",
+        Some(Errno::ENOEXEC) => ". The file's first bytes must be `#!`, with no byte order mark. Or name its interpreter, as in `python3 adapter.py`",
         _ => "",
     }
 }
@@ -94,9 +91,6 @@ pub struct Adapter {
 
 impl Adapter {
     pub fn start(program: &AdapterProgram) -> Result<Adapter, AdapterFailure> {
-        if let Some(mistake) = shebang::mistake(program) {
-            return Err(AdapterFailure::Shebang { script: program.command.clone(), mistake });
-        }
         let start_error = |error| AdapterFailure::Start(program.command.clone(), error);
         // Become the parent of any orphaned descendants of the adapter, so that pausing or killing this process tree
         // reaches them too.

@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 
 use domain::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 
-use super::InvalidSchedule;
-use super::file_kind::{self, CrontabLine, OtherFile};
-use super::foreign::ForeignSyntax;
 use super::job_name::{self, SYSTEM_USERS, unquoted};
+use super::line::CrontabLine;
 use super::timetable::Timetable;
 use super::words::{is_field, is_interval_offset, zone_after_fields};
 use super::zone::{self, Zone};
@@ -30,9 +28,36 @@ pub const HASH_KEY: &str = "command_hash";
 /// The hash of each imported schedule's command, by the schedule's name.
 pub type Hashes = BTreeMap<String, String>;
 
-/// Refuses a file that is known to be something else, and whose lines would each get a misleading message.
-pub fn check_format(text: &str) -> Result<(), OtherFile> {
-    file_kind::detect_other_file(text).map_or(Ok(()), Err)
+/// Another file may hold passwords, so this quotes none of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this is not a crontab: line {line} does not begin with five time fields, as in `0 6 * * * backup.sh`, or with a \
+     word such as @daily. Choose the output of `crontab -l`, or add each schedule by hand"
+)]
+pub struct NotACrontab {
+    pub line: usize,
+}
+
+/// Refuses a file in which few lines are jobs, because each of the others would get a message of its own.
+pub fn check_format(text: &str) -> Result<(), NotACrontab> {
+    let mut job_count = 0;
+    let mut other_lines = Vec::new();
+    for (number, line) in numbered_lines(text) {
+        match CrontabLine::of(line) {
+            CrontabLine::Job => job_count += 1,
+            CrontabLine::Other => other_lines.push(number),
+            CrontabLine::Blank | CrontabLine::Variable { .. } => {}
+        }
+    }
+
+    if other_lines.len() > 2 * job_count {
+        return Err(NotACrontab { line: other_lines[0] });
+    }
+    Ok(())
+}
+
+fn numbered_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim))
 }
 
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
@@ -44,7 +69,7 @@ pub fn read(text: &str, time_zone: &str, existing: &[Schedule]) -> Imported {
 /// Like [`read`], but skips the jobs that `hashes` shows to be in the catalog, and adds the hashes of the others.
 pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut Hashes) -> Imported {
     if let Err(error) = check_format(text) {
-        return Imported { schedules: Vec::new(), skipped: vec![(1, error.to_string())], notes: Vec::new() };
+        return Imported { schedules: Vec::new(), skipped: vec![(error.line, error.to_string())], notes: Vec::new() };
     }
     let mut reader = CrontabReader {
         time_zone,
@@ -58,8 +83,7 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
     let mut skipped = Vec::new();
     let mut notes = Vec::new();
     let mut debian_note = Some(DEBIAN_NOTE.to_owned());
-    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
-    for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
+    for (number, line) in numbered_lines(text) {
         if skipped.len() == MAX_SKIPPED_LINES {
             skipped.push((
                 number,
@@ -70,7 +94,7 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
             ));
             break;
         }
-        skipped.extend(reader.read_line(line.trim()).err().map(|reason| (number, reason)));
+        skipped.extend(reader.read_line(line).err().map(|reason| (number, reason)));
         let about_debian = debian_note.take_if(|_| reader.cron_tz().is_some());
         notes.extend(reader.notes.drain(..).chain(about_debian).map(|note| (number, note)));
     }
@@ -92,9 +116,6 @@ fn count_time_fields(words: &[&str]) -> Result<usize, String> {
         // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
         // too, so that it can report this mistake.
         [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
-        [_, _, _, _, _, _, ..] if ForeignSyntax::of(&words[..6].join(" ")) == Some(ForeignSyntax::Aws) => {
-            return Err(InvalidSchedule::Foreign(ForeignSyntax::Aws).to_string());
-        }
         [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
             return Err(
                 "this line has six time fields, but a crontab has five; add the schedule by hand, with the dialect \
@@ -144,7 +165,6 @@ impl CrontabReader<'_> {
         }
         self.variables.insert(name.to_owned(), value.to_owned());
         match name {
-            "OnCalendar" => Err(InvalidSchedule::Foreign(ForeignSyntax::Systemd).to_string()),
             "TZ" => Err("TZ only affects the commands; use CRON_TZ to set the time zone of the fire times".to_owned()),
             "RANDOM_DELAY" => Err("RANDOM_DELAY is not supported, so the schedules fire without a delay".to_owned()),
             _ if name != "CRON_TZ" && name.eq_ignore_ascii_case("CRON_TZ") => {

@@ -2,8 +2,6 @@
 
 use domain::catalog::Dialect;
 
-use super::foreign::ForeignSyntax;
-
 /// The maximum length of an expression or a time zone.
 pub(super) const MAX_BYTES: usize = 250;
 
@@ -25,8 +23,6 @@ pub enum InvalidSchedule {
         dialect.name()
     )]
     OtherDialect { error: Box<InvalidSchedule>, dialect: Dialect },
-    #[error("this is {}, which Aegis does not read; {}", .0.form(), .0.remedy())]
-    Foreign(ForeignSyntax),
     #[error("a list must not contain spaces; remove the space after `{0}`")]
     SpaceInList(String),
     #[error("the character {0} is not allowed; type ranges with a plain hyphen (-), and leave out quotes")]

@@ -4,11 +4,10 @@
 pub mod crontab;
 mod error;
 mod expression;
-mod file_kind;
-pub mod foreign;
 pub mod interval;
 mod java;
 mod job_name;
+mod line;
 #[cfg(test)]
 mod tests;
 pub mod timetable;
@@ -19,7 +18,6 @@ pub mod zone;
 pub use crate::read::schedule::parse;
 pub use crate::write::catalog as to_toml;
 pub use error::{InvalidCatalog, InvalidSchedule};
-pub use file_kind::OtherFile;
 pub use timetable::check;
 pub use warning::{Warning, warnings};
 pub use words::nickname;

@@ -8,7 +8,6 @@ use domain::catalog::{Dialect, Schedule};
 
 use super::error::MAX_BYTES;
 use super::expression::Expression;
-use super::foreign::{ForeignSyntax, is_kubernetes};
 use super::interval::Interval;
 use super::java::{TimePattern, quartz, spring};
 use super::words::{check_typing, zone_after_fields};
@@ -64,9 +63,6 @@ impl FiringRule {
 
     /// Adds to an error which scheduler the expression may come from.
     fn with_scheduler_hint(error: InvalidSchedule, text: &str, dialect: Dialect) -> InvalidSchedule {
-        if let Some(foreign) = ForeignSyntax::of(text) {
-            return InvalidSchedule::Foreign(foreign);
-        }
         // Whoever has chosen a dialect knows the scheduler. Another dialect would accept a mistake with another meaning.
         let mut other_dialects = Dialect::JAVA.into_iter().filter(|_| dialect == Dialect::Default);
         let accepts = |other: &Dialect| {
@@ -91,9 +87,6 @@ impl Timetable {
     }
 
     pub fn in_dialect(cron: &str, time_zone: &str, dialect: Dialect) -> Result<Timetable, InvalidSchedule> {
-        if is_kubernetes(cron) {
-            return Err(InvalidSchedule::Foreign(ForeignSyntax::Kubernetes));
-        }
         if cron.len() > MAX_BYTES {
             return Err(InvalidSchedule::TooLong);
         }

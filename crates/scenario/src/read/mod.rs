@@ -15,7 +15,6 @@ mod places;
 pub mod problems;
 pub(crate) mod schedule;
 pub(crate) mod setup;
-mod syntax;
 #[cfg(test)]
 mod tests;
 mod typos;
@@ -47,16 +46,7 @@ impl Scenario {
         }
         let root = Node::of_toml(text, &mut problems);
         if !problems.is_empty() {
-            let mut header_problems = Problems::default();
-            for (span, name) in syntax::single_brackets(text) {
-                header_problems.add(
-                    &span,
-                    format!("a repeated `[{name}]` header must have double brackets"),
-                    format!("`[[{name}]]`"),
-                );
-            }
-            // A header such as `[step]` with single brackets causes many follow-up errors. Report only the header.
-            return Err(if header_problems.is_empty() { problems } else { header_problems }.in_text(text));
+            return Err(problems.in_text(text));
         }
         let scenario = read_scenario(&root, &mut problems);
         match (scenario, problems.is_empty()) {

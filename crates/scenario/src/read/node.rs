@@ -8,9 +8,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::hints::{hint, list};
 use super::problems::Problems;
-use super::{syntax, typos};
-use crate::cron::InvalidSchedule;
-use crate::cron::foreign::{ForeignSyntax, is_kubernetes};
+use super::typos;
 
 /// A value with its position in the text, in bytes.
 #[derive(Debug)]
@@ -41,15 +39,17 @@ pub struct Entry {
 }
 
 impl Node {
-    /// Parses a TOML document. Syntax errors are added to the problems.
+    /// Parses a TOML document. The first syntax error is added to the problems.
     pub fn of_toml(text: &str, problems: &mut Problems) -> Node {
         let text = typos::normalize(text);
         let (table, errors) = DeTable::parse_recoverable(&text);
-        if !errors.is_empty() && is_kubernetes(&text) {
-            problems.add(&(0..0), InvalidSchedule::Foreign(ForeignSyntax::Kubernetes).to_string(), "");
-        } else {
-            syntax::explain(&text, errors.iter().map(|error| error.span().unwrap_or(0..0)).collect(), problems);
+
+        // Later errors mostly follow from the first. The parser's message quotes nothing, so no secret is printed.
+        let errors = errors.iter().map(|error| (error.span().unwrap_or_default(), error.message()));
+        if let Some((span, message)) = errors.min_by_key(|(span, _)| span.start) {
+            problems.add(&span, format!("not TOML: {message}"), "");
         }
+
         Node { span: table.span(), value: convert_toml_table(table.get_ref()) }
     }
 

@@ -47,8 +47,7 @@ impl Problems {
             let before = &text[..text.floor_char_boundary(problem.span.start)];
             let line_start = before.rfind('\n').map_or(0, |at| at + 1);
             problem.line = before.matches('\n').count() + 1;
-            // A byte order mark does not count as a column.
-            problem.column = before[line_start..].chars().filter(|c| *c != '\u{feff}').count() + 1;
+            problem.column = before[line_start..].chars().count() + 1;
         }
         self.0
     }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::ids::Endpoint;
-use engine::adapter::shebang;
 use engine::protocol::adapter::{AdapterProgram, Addresses, ROLE};
 use engine::text::shortened;
 use engine::warden::limits::ResourceLimits;
@@ -103,9 +102,6 @@ pub(super) async fn launch(
     variables: &[(String, String)],
 ) -> Result<(Process, ProcessOutput), LaunchError> {
     let command = &program.command;
-    if let Some(mistake) = shebang::mistake(program) {
-        return Err(LaunchError::Program(format!("{command} {mistake}.")));
-    }
     let (reader, writer) = std::io::pipe().map_err(WardenError::Io)?;
     let reader = pipe::Receiver::from_owned_fd(OwnedFd::from(reader)).map_err(WardenError::Io)?;
     let spawn = Spawn {
@@ -124,7 +120,8 @@ pub(super) async fn launch(
         }
         Err(WardenError::Refused(why)) => Err(LaunchError::Program(format!(
             "{why}. Name a program on the PATH, or a file such as ./app in the folder of aegis.toml, made executable with \
-             `chmod +x`. Each entry of `run` is a whole command, as in run = [\"python3 job.py\"]."
+             `chmod +x`. A script's first line must be `#!` and an existing interpreter, with a Unix line end and no byte \
+             order mark. Each entry of `run` is a whole command, as in run = [\"python3 job.py\"]."
         ))),
         Err(error) => Err(error.into()),
     }

@@ -55,7 +55,7 @@ fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
         let name = path.display().to_string();
         let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
         // The problems of another file would quote its values, which may be passwords.
-        if is_toml || text.to_ascii_lowercase().contains("[schedule]") || cron::foreign::is_kubernetes(text) {
+        if is_toml || text.to_ascii_lowercase().contains("[schedule]") {
             FileProblem::render_all(&problems, &name)
         } else {
             format!("{name} is not a catalog; name a TOML file with `[[schedule]]` tables")
@@ -92,7 +92,7 @@ fn with_schedules(text: &str, schedules: &[Schedule], hashes: &Hashes) -> Result
     // Keep a comment at the top of the file, even if the schedule below it is deleted.
     let deleted_first_table = old_tables.get(0).filter(|first| tables.iter().all(|table| name(table) != name(first)));
     let comment_above_deleted = deleted_first_table.and_then(|table| table.decor().prefix()?.as_str());
-    let header = comment_above_deleted.filter(|comment| text.trim_start_matches('\u{feff}').starts_with(comment));
+    let header = comment_above_deleted.filter(|comment| text.starts_with(comment));
     document.insert("schedule", Item::ArrayOfTables(tables));
     Ok(format!("{}{document}", header.unwrap_or_default()))
 }

@@ -198,7 +198,7 @@ fn import(path: &Path, source: &Path, time_zone: &str) -> Result<u8, String> {
         format!("{error}\nCheck the order of the arguments: first the catalog file, then the crontab.")
     })?;
     let bytes = read_bytes(source, crontab::MAX_BYTES)?;
-    let text = text::decode_leniently(&bytes).map_err(|why| format!("{}: {why}", source.display()))?;
+    let text = text::decode_lossy(&bytes);
     crontab::check_format(&text).map_err(|error| format!("{}: {error}", source.display()))?;
     let imported = crontab::read_new(&text, time_zone, &file.schedules, &mut file.hashes);
     for (line, reason) in &imported.skipped {

@@ -31,7 +31,7 @@ fn an_application_that_does_not_start_gets_its_last_lines() {
     folder.edit("aegis.toml", "period_s", "setup = 'sh app.sh'\nperiod_s");
     assert_says(&folder.run(1, "app check"), &["`setup` failed with status 7", "no driver"]);
     assert_says(&folder.test(2, "--junit report.xml")["flaw"].to_string(), &["`setup` failed with status 7"]);
-    assert_says(&folder.read("report.xml"), &[r#"name="set-up"><error"#, "no driver"]);
+    assert_says(&folder.read("report.xml"), &[r#"name="set-up""#, "<error", "no driver"]);
 }
 
 #[test]

@@ -39,7 +39,8 @@ fn check_tries_two_locks_in_one_process() {
     assert!(folder.run(0, "lock check -- python3 -S several.py").contains("ok     A holds two locks at once"));
     let (code, text) = stop_at(&folder, "scripted runs", "-- python3 -S several.py one-token");
     assert!(code == Some(1) && text.contains("WRONG  Replica A") && text.contains("for each name"), "{text}");
-    assert!(folder.read("report.xml").contains(r#"name="protocol check"><failure"#));
+    let report = folder.read("report.xml");
+    assert!(report.contains(r#"name="protocol check""#) && report.contains("<failure"), "{report}");
 }
 
 #[test]

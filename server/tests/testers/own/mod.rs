@@ -94,7 +94,7 @@ fn check_explains_common_mistakes_of_a_first_adapter() {
     let folder = TestFolder::new();
     fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();
     for (name, text) in [
-        ("crlf.py", "#!/usr/bin/python3 -u\r\n"),
+        ("crlf.py", "#!/usr/bin/python3\r\n"),
         ("bom.py", "\u{feff}#!/usr/bin/env python3\n"),
         ("missing.py", "#!/no/such/python\n"),
     ] {
@@ -104,9 +104,9 @@ fn check_explains_common_mistakes_of_a_first_adapter() {
         ("repr.py", "a program on the PATH"),
         ("./repr.py", "chmod +x"),
         ("python3 repr.py", "not valid JSON"),
-        ("./crlf.py", "Unix line ends"),
+        ("./crlf.py", "Unix line end"),
         ("./bom.py", "byte order mark"),
-        ("./missing.py", "/no/such/python, which does not exist"),
+        ("./missing.py", "an existing interpreter"),
     ] {
         let output = folder.command(&format!("lock check -- {command}")).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();

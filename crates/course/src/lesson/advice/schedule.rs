@@ -4,7 +4,6 @@
 use std::fmt;
 
 use domain::catalog::Dialect;
-use scenario::cron::foreign::ForeignSyntax;
 use scenario::cron::timetable::Timetable;
 use scenario::cron::zone::Zone;
 use scenario::cron::{InvalidSchedule, nickname};
@@ -50,14 +49,7 @@ impl fmt::Display for ScheduleError {
             ScheduleError::Cron(InvalidSchedule::Nickname(name)) => {
                 write!(f, "We don’t know `{name}`. Use a cron expression, or a name such as `@hourly` or `@daily`.")
             }
-            // The usual remedies of these three name settings that this page does not have.
-            ScheduleError::Cron(InvalidSchedule::Foreign(ForeignSyntax::Aws)) => f.write_str(
-                "This looks like an AWS schedule. Write second, minute, hour, day, month and weekday, with weekdays \
-                 by name and no year. `0 0 2 * * *` is every night at two.",
-            ),
-            ScheduleError::Cron(InvalidSchedule::Foreign(ForeignSyntax::Kubernetes)) => {
-                f.write_str("Enter only the value of the CronJob’s `schedule`, such as `30 2 * * *`.")
-            }
+            // The usual remedy names a setting that this page does not have.
             ScheduleError::Cron(InvalidSchedule::OtherDialect { error, .. }) => write!(
                 f,
                 "We can’t read the schedule: {error}. Write it as for Spring, with six fields and weekdays by name."
@@ -121,7 +113,7 @@ impl CronSchedule {
 
 /// People paste both answers from their code.
 fn unquoted(text: &str) -> &str {
-    text.trim_matches(|c: char| c.is_whitespace() || "\"'`“”‘’\u{feff}".contains(c))
+    text.trim_matches(|c: char| c.is_whitespace() || "\"'`“”‘’".contains(c))
 }
 
 fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {

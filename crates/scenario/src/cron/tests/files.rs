@@ -13,26 +13,17 @@ fn fifty_jobs_fit_beside_the_schedules_of_the_lab() {
 }
 
 #[test]
-fn another_file_gets_one_message_that_names_it_and_quotes_nothing() {
-    for (text, name) in [
-        ("on:\n  schedule:\n    - cron: '45 3 2 * *'\nenv:\n  KEY: hunter2", "GitHub Actions"),
-        ("class Job {\n/*\n * 0 0 * * * hunter2\n */\n@Scheduled(cron = \"0 0 * * * *\")\n}", "Spring source"),
-        ("\u{feff}spring.datasource.password=hunter2\r\njob.cron=0 0 * * * *", "Spring configuration"),
-        ("db.password=hunter2\njob.cron=0 0 * * * *", "settings"),
-        ("jobs:\n  password: hunter2", "YAML"),
-        ("{\n\"key\": \"hunter2\"\n}", "JSON"),
-        ("<job key=\"hunter2\"/>", "XML"),
-        ("import celery\n@hunter2\ndef job(): pass", "source code"),
-        ("[Unit]\nDescription=hunter2\n[Timer]\nOnCalendar=daily", "systemd"),
-        ("TZ=UTC\nPASSWORD=hunter2", "variables"),
-        ("#!/bin/sh\nmysql -phunter2 -u a b", "script"),
-        ("hunter2 is the key to it", "not a crontab"),
+fn another_file_gets_one_message_that_names_a_line_and_quotes_nothing() {
+    for (text, line) in [
+        ("on:\n  schedule:\n    - cron: '45 3 2 * *'\nenv:\n  KEY: hunter2", 1),
+        ("class Job {\n/*\n * 0 0 * * * hunter2\n */\n@Scheduled(cron = \"0 0 * * * *\")\n}", 1),
+        ("# settings\r\nspring.datasource.password=hunter2\r\njob.cron=0 0 * * * *", 2),
+        ("import celery\n@hunter2\ndef job(): pass", 1),
+        ("#!/bin/sh\nKEY=hunter2\nmysql -phunter2 -u a b", 3),
     ] {
         let skipped = crontab::read(text, "UTC", &[]).skipped;
-        assert!(
-            matches!(&skipped[..], [(1, why)] if why.contains(name) && !why.contains("hunter2")),
-            "{text}: {skipped:?}"
-        );
+        let [(number, why)] = &skipped[..] else { panic!("{text}: {skipped:?}") };
+        assert!(*number == line && why.contains("not a crontab") && !why.contains("hunter2"), "{text}: {why}");
     }
 }
 
