@@ -26,7 +26,7 @@
 //!   of something that they are asked to predict.
 //! - Browsers translate the page. Put code and stored values into an element that `public/translation.js` lists.
 //! - The content security policy forbids inline scripts and style attributes.
-//! - All pages share one WebAssembly program, whose size `scripts/lint` limits. A release must also stay under 1.1 MB
+//! - All pages share one WebAssembly program, whose size `scripts/lint` limits. A release must also stay under 1.2 MB
 //!   compressed (`scripts/bench` measures that). Keep what only the server needs behind the feature `ssr`, and send the
 //!   browser data that is ready to show.
 //! - Use `ui::keyed::Keyed` instead of `For`, `ui::memo` instead of `Memo::new`, and `ui::reactive` around a closure

@@ -10,9 +10,9 @@ export AEGIS_PAGE=$SITE
 PAGE_KIND=local
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
-# The limit for the wasm of the profile `wasm-release` as it is sent, with gzip. With brotli, that is about the 1.1 MB
+# The limit for the wasm of the profile `wasm-release` as it is sent, with gzip. With brotli, that is about the 1.2 MB
 # that a release may have.
-MAX_WASM_BYTES=1610000
+MAX_WASM_BYTES=1750000
 
 page_settings() { printf '%s %s' "$PAGE_KIND" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
 

@@ -46,7 +46,7 @@ group_of() {
 # minute for them, so it takes one path through each feature.
 part_of_ordinary() {
     case $1 in
-    project::doctor::* | project::scripts::build::* | data::stored::data_of_the_seventh_*) echo short ;;
+    project::doctor::* | project::scripts::build::* | data::stored::data_of_the_eighth_*) echo short ;;
     commands::scenarios::report_* | commands::scenarios::every_file_is_valid_*) echo short ;;
     commands::schedules::second_import_* | http::pages::every_page_*) echo short ;;
     http::scenes::step_1 | http::puzzles::the_lease_* | http::finale::a_class_*) echo short ;;

@@ -16,7 +16,6 @@ use app::run::data::AppResult;
 use domain::application::{Store, Trial};
 use domain::event::Kind;
 use engine::lab::Lab;
-use engine::run::export::Export;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use scheduler_rules::advice::{self, AppAdvice};
@@ -122,7 +121,7 @@ fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
 fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, RecordedResult)> {
     let stem = run_name(application, trial);
     let json = fs::read(file).ok()?;
-    let events = Export::read(&json).ok()?.events;
+    let events = crate::upgrade::exported_run(&json).ok()?.events;
     let history = History::of(events.iter().map(|event| &**event))?;
     let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
     let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();

@@ -9,15 +9,14 @@
 //! | [`matrix`] | the matrix page |
 //! | `application` | the table of `aegis serve --app` |
 //! | [`tutor`] | leads a learner through the lesson |
-//! | `compat` | what only the routes of earlier releases need |
 //! | `cargo_leptos` | what changes under `cargo leptos watch` |
 //! | [`site`], `http` | the files of the page, and the routes |
 //! | [`cli`] | the commands |
+//! | [`upgrade`] | turns old data into today's |
 
 mod application;
 mod cargo_leptos;
 pub mod cli;
-mod compat;
 pub mod control;
 mod fair_queue;
 mod http;
@@ -27,3 +26,4 @@ mod shutdown;
 pub mod site;
 mod timeline;
 pub mod tutor;
+pub mod upgrade;

@@ -8,11 +8,6 @@ use super::Symptom;
 use crate::ui::markup::Markup;
 
 const CAUSES_MARKDOWN: &str = include_str!("causes.md");
-/// The title and the anchor of each cause whose anchor was published under an earlier title.
-const LEGACY_ANCHORS: [(&str, &str); 1] = [(
-    "The application was asleep, being deployed or without a leader",
-    "the-tick-fell-into-a-deployment-or-a-change-of-leader",
-)];
 
 /// A heading, and the Markdown up to the next heading of its level.
 #[derive(Clone, Copy)]
@@ -68,10 +63,7 @@ impl Cause {
     }
 
     pub fn anchor(self) -> String {
-        match LEGACY_ANCHORS.iter().find(|(title, _)| *title == self.title()) {
-            Some((_, anchor)) => (*anchor).to_owned(),
-            None => self.title().to_lowercase().replace([',', '\''], "").replace(' ', "-"),
-        }
+        self.title().to_lowercase().replace([',', '\''], "").replace(' ', "-")
     }
 
     /// The application and the fault of the recorded run to which the text links.

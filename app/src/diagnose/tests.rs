@@ -71,7 +71,7 @@ fn published_anchors_stay() {
         ),
         (
             Symptom::Never,
-            "the-tick-fell-into-a-deployment-or-a-change-of-leader an-exception-ended-the-run-or-the-timer
+            "the-application-was-asleep-being-deployed-or-without-a-leader an-exception-ended-the-run-or-the-timer
              an-earlier-run-hangs the-schedule-does-not-mean-what-you-think the-replica-died-in-the-job
              the-schedule-was-cleared-with-the-cache a-misfire-rule-dropped-the-tick
              the-lease-is-far-longer-than-the-period the-lock-never-expires the-interval-starts-again-with-the-pod
@@ -199,7 +199,7 @@ const INCIDENTS: [(&str, Symptom, &[Answer], &str); 18] = [
         "the-leader-stepped-down-and-nobody-stands-again"),
     ("HangfireIO/Hangfire#667", Symptom::Never,
         &[Hangfire, AllTicks, Asleep, NoChange, OtherStore, NotFound],
-        "the-tick-fell-into-a-deployment-or-a-change-of-leader"),
+        "the-application-was-asleep-being-deployed-or-without-a-leader"),
     ("micronaut-projects/micronaut-core#9874", Symptom::Twice,
         &[Spring, SameProcess, Together, Always, NoChange, NoLock],
         "nothing-keeps-the-schedulers-apart"),

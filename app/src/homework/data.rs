@@ -17,7 +17,6 @@ pub struct ExerciseData {
     /// The text in the editor.
     pub text: String,
     /// The same answer, for an exercise with a form.
-    #[serde(rename = "sheet")]
     pub form_answer: FormAnswer,
     /// When the draft was saved, in milliseconds since the Unix epoch.
     pub saved_ms: Option<i64>,
@@ -37,7 +36,6 @@ pub struct ExerciseSpec {
     pub description_html: String,
     /// The required interface, the tables and the rules, as HTML.
     pub reference_html: String,
-    #[serde(rename = "input")]
     pub answer_kind: AnswerKind,
     /// The key and title of each grading check.
     pub checks: Vec<(String, String)>,
@@ -132,7 +130,6 @@ pub struct ExerciseLink {
 pub struct Solution {
     pub code: String,
     /// The same answer, for an exercise with a form.
-    #[serde(rename = "sheet")]
     pub form_answer: FormAnswer,
     pub discussion_html: String,
     /// Whether the learner has passed. If not, the solution stays folded until they ask for it.

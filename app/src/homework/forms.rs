@@ -99,8 +99,8 @@ fn story(story: &Story) -> StoryForm {
     StoryForm { title, text: story.text.to_owned(), fields }
 }
 
-/// Fills in the exercise's form from an answer. Answers used to be typed, so whatever is missing or invalid is left
-/// empty. `None` if the exercise has an editor instead.
+/// Fills in the exercise's form from an answer. Whatever is missing or invalid is left empty.
+/// `None` if the exercise has an editor instead.
 pub fn parse_answer(exercise: &Exercise, text: &str) -> Option<FormAnswer> {
     let (fields, parts) = match answer_kind(exercise, text) {
         AnswerKind::Code => return None,

@@ -44,11 +44,9 @@ pub(super) fn read(submission: &str) -> Option<LockAnswer> {
     LockAnswer::read(submission).ok()
 }
 
-/// For a lock that has passed in an earlier release, and would fail now.
+/// For a passed lock that waits without the done mark.
 pub(super) fn warning(submission: &str) -> Option<String> {
-    let text = format!(
-        "Your pass still counts, but it was graded under earlier rules. {WARNING} Turn the done mark on, and grade again."
-    );
+    let text = format!("{WARNING} Your pass still counts. Turn the done mark on, and grade again.");
     read(submission)?.waits_without_mark().then_some(text)
 }
 

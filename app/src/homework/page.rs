@@ -7,7 +7,7 @@ use super::content::ExerciseText;
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, ExerciseResults, ExerciseSpec, Grading, Solution};
 use super::list::step_link;
 use super::state::{HomeworkProgress, SubmissionView};
-use super::view::{ExerciseView, changed_parts};
+use super::view::ExerciseView;
 use super::{forms, result};
 use crate::run::test_case::StepLine;
 use crate::ui::frame::IslandRoot;
@@ -41,11 +41,6 @@ pub(crate) fn main(page: &ExercisePage) -> AnyView {
 }
 
 impl ExercisePage {
-    /// Renders only the parts of the page that a submission changes.
-    pub fn parts(&self) -> String {
-        static_html(|| changed_parts(self.data()))
-    }
-
     pub fn results(&self) -> ExerciseResults {
         let is_passed = |exercise| self.progress.of(exercise).passed.is_some();
         let exercises = EXERCISES.map(|exercise| ExerciseLink {

@@ -119,7 +119,7 @@ fn story_results(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResu
     let (failures, count) = match &attempt.graded {
         Graded::Passed { .. } => (Vec::new(), forms.len()),
         Graded::Failed(failure) if failure.later.is_some() => (failure.with_later().collect(), forms.len()),
-        // Earlier releases stopped at the first story that failed.
+        // Grading has stopped at this story.
         Graded::Failed(failure) => (vec![&**failure], failed_check_index(page, failure).map_or(0, |index| index + 1)),
         Graded::YourError(_) | Graded::LabFailed { .. } => return Vec::new(),
     };

@@ -200,7 +200,7 @@ fn after_a_grading_the_page_shows_the_story_that_was_changed() {
 }
 
 #[test]
-fn break_shows_its_former_first_part_only_for_an_answer_that_has_it() {
+fn break_shows_its_first_part_only_for_an_answer_that_has_it() {
     let model = exercise("break").unwrap().model;
     let new = render(&shown("break", model, Some(failed_in("3"))));
     assert!(!new.contains("SET NX") && new.contains("Part 2."), "{new}");

@@ -33,7 +33,7 @@ pub enum WhyImpossible {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Guess {
     Outcome(TickOutcome),
-    /// Whether the lock covers the fault. Earlier releases asked that, and the API still takes it.
+    /// Whether the lock covers the fault. Only the API takes such a guess.
     Covered(bool),
 }
 

@@ -34,7 +34,6 @@ pub use query::{CellName, MatrixQuery, Retry, Subset};
 /// yet to guess.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct MatrixPage {
-    #[serde(rename = "place")]
     pub query: MatrixQuery,
     /// The strategies, one per column.
     pub strategies: Vec<String>,
@@ -45,7 +44,6 @@ pub struct MatrixPage {
     /// How many of the learner's runs wait or run, also for cells that are not shown.
     pub unfinished: usize,
     /// How many cells under "More faults" have a guess or a result.
-    #[serde(rename = "begun_among_more")]
     pub tried_extra_cells: usize,
     /// Why the selected cell has its result, in whole sentences.
     pub explanation: String,
@@ -89,7 +87,6 @@ pub enum RowKind {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Race {
     /// One track for each column.
-    #[serde(rename = "show")]
     pub animation: Animation,
     /// The faults that can be raced instead.
     pub others: Vec<RowHeading>,

@@ -255,11 +255,6 @@ pub struct RunLine {
 }
 
 impl RunLine {
-    /// The outcome with its number of payments, which earlier releases have not stored in the summary.
-    pub fn summary(&self) -> Option<Summary> {
-        Some(self.outcome.clone()?.with_payments(self.counted.map_or(0, |counted| counted.effects_per_slot)))
-    }
-
     /// As in "24 replicas, imported".
     pub fn facts(&self) -> String {
         let noun = if self.replicas == 1 { "replica" } else { "replicas" };

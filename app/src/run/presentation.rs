@@ -14,9 +14,7 @@ use super::state::RunProjection;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct InitialFrame {
     pub focus: Focus,
-    #[serde(rename = "show")]
     pub animation: Animation,
-    #[serde(rename = "ending")]
     pub outcome_line: Option<OutcomeLine>,
 }
 

@@ -22,7 +22,6 @@ pub enum PuzzleCommand {
     StartAgain,
     ShowMe,
     /// Sets the second goal, or plays the winning moves against the remedy.
-    #[serde(rename = "sequel")]
     FollowUp,
     Undo,
     Move(PuzzleMove),
@@ -53,7 +52,6 @@ pub struct PuzzleState {
     /// Whether any run has reached the goal.
     pub is_done: bool,
     /// The label of the button for [`PuzzleCommand::FollowUp`], until the learner has seen it.
-    #[serde(rename = "sequel")]
     pub follow_up: Option<String>,
     /// Why the session is not ready. A move or an undo has then not been made.
     pub wait: Option<RunStatus>,
@@ -64,7 +62,6 @@ pub struct PuzzleState {
     /// The event at which the scene was first set.
     pub opening_seq: u64,
     pub round: PuzzleRound,
-    #[serde(rename = "stand")]
     pub goal_status: GoalStatus,
     /// What came of the last move, in one sentence.
     pub last_move: Option<String>,

@@ -1,16 +1,6 @@
-//! One run that the server plays for a page, and how far it has got.
+//! How far a run has got that the server plays for a page.
 
-use film::Animation;
 use serde::{Deserialize, Serialize};
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WatchedRun {
-    /// The run's id. Empty if there is no run yet.
-    pub run: String,
-    #[serde(rename = "show")]
-    pub animation: Animation,
-    pub status: RunStatus,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunStatus {

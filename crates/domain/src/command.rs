@@ -1,9 +1,9 @@
 //! The commands that strategies send to stores, and the replies, as they appear in the event log.
 
 use borsh::{BorshDeserialize, BorshSerialize};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
-use crate::ids::{At, CommandId, CommandName, Endpoint, LockName, LoggedName};
+use crate::ids::{At, CommandId, Endpoint, LockName, LoggedName};
 
 /// A command as it was sent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
@@ -30,19 +30,6 @@ pub enum Binding {
     Transaction,
     /// A session of Postgres or ZooKeeper, or a worker's registration at a Redis queue.
     Session,
-}
-
-/// Reads a command from a log. Older logs have no `binding`, so it is recovered from the commands that they contain.
-pub(crate) fn deserialize_with_binding<'de, D: Deserializer<'de>>(deserializer: D) -> Result<StoreCommand, D::Error> {
-    let command = <StoreCommand as Deserialize>::deserialize(deserializer)?;
-    let inferred_binding = match (command.to, command.name.known(), command.text.as_str()) {
-        (Endpoint::Postgres, Some(CommandName::Begin), _)
-        | (_, Some(CommandName::Release | CommandName::Rollback), "commit" | "rollback") => Some(Binding::Transaction),
-        (Endpoint::Redis(_) | Endpoint::ZooKeeper, Some(CommandName::Begin), _) => Some(Binding::Session),
-        (_, Some(CommandName::Acquire), text) if text.contains("pg_try_advisory_lock") => Some(Binding::Session),
-        _ => None,
-    };
-    Ok(StoreCommand { binding: command.binding.or(inferred_binding), ..command })
 }
 
 /// A parameter of a command, or a value of a reply.

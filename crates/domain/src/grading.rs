@@ -102,12 +102,12 @@ pub struct NightResult {
     pub is_passed: bool,
     /// What happened. Backticks mark code.
     pub finding: String,
-    /// The setting that `finding` ends by blaming. Results of earlier releases have none.
+    /// The setting that `finding` ends by blaming.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blamed: Option<BlamedSetting>,
     /// The highest number of payments for one tick.
     pub payments: usize,
-    /// The outcome of the worst tick. Results of earlier releases have none.
+    /// The outcome of the worst tick.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<TickOutcome>,
     /// The id of the stored run.

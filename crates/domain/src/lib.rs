@@ -16,6 +16,7 @@
 //! | [`situation`] | which actions are possible at a moment of a run |
 //! | [`capability`] | which runs a server cannot play, because a store is missing or shared |
 //! | [`event`] | the event log: everything that happened in a run |
+//! | [`format`](mod@format) | the version of stored data and exported files |
 //! | [`packed`] | a compact encoding of the event log, which the server sends to the browser |
 //! | [`log_model`] | what a log tells about attempts, processes and faults |
 //! | [`judge`] | the verdict on a run, computed from its event log |
@@ -38,6 +39,7 @@ pub mod capability;
 pub mod catalog;
 mod command;
 pub mod event;
+pub mod format;
 pub mod grading;
 pub mod guard;
 pub mod harm;

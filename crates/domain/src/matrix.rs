@@ -69,7 +69,7 @@ impl fmt::Display for Limit {
 /// The figures measured in the run of one matrix cell.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Figures {
-    /// How the run's ticks were paid. Earlier releases did not store it.
+    /// How the run's ticks were paid. `None` if no tick has an outcome.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<Summary>,
     /// The number of pairs of attempts that were in their critical sections at the same time.

@@ -23,8 +23,7 @@ fn parameters(url: &str) -> form_urlencoded::Parse<'_> {
     form_urlencoded::parse(url.split(['?', '#']).nth(1).unwrap_or_default().as_bytes())
 }
 
-/// Finds a parameter such as JDBC's `ssl=true`, which seems to ask for TLS in a URL that allows plain text. Earlier
-/// releases accepted such a URL, so it is no error.
+/// Finds a parameter such as JDBC's `ssl=true`, which seems to ask for TLS in a URL that allows plain text.
 pub fn ineffective_tls_parameter(url: &str) -> Option<String> {
     let mut names = parameters(url).map(|(name, _)| name.into_owned());
     if names.clone().any(|name| name == "sslmode" || name == "ssl-mode") || needs_tls(&url.parse().ok()?) {

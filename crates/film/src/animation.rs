@@ -14,16 +14,13 @@ use crate::{Film, Frame, FrameChange, Health, MessageAnswer, MessageVerb, StageC
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Animation {
-    #[serde(rename = "reels")]
     pub tracks: Vec<Track>,
-    #[serde(rename = "cuts")]
     pub steps: Vec<AnimationStep>,
 }
 
 /// The frames of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Track {
-    #[serde(rename = "scenery")]
     pub config: StageConfig,
     pub frames: Vec<Frame>,
     #[serde(default)]
@@ -40,7 +37,6 @@ pub struct AnimationStep {
     pub frames: Vec<usize>,
     pub caption: String,
     /// The index of the sync point, if the animation was made from sync points.
-    #[serde(rename = "beat", default)]
     pub sync_point: usize,
     /// The only track that moves, in an animation whose runs take turns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -114,20 +110,16 @@ pub enum PictureKind {
     /// Like `TimelinesWithStores`, for the votes of a quorum lock's nodes.
     Votes,
     /// The map of the scheduler, through which the tick of one run travels.
-    #[serde(rename = "Way")]
     SchedulerMap,
     /// That map, with a timeline for each place of the lock.
-    #[serde(rename = "Places")]
     LockPlacements,
     /// Each run as the list of its commands.
-    #[serde(rename = "Orders")]
     CommandLists,
     /// The learner builds a test, and it runs under two locks.
     Test,
     /// The learner picks one run at a time with switches, and the results fill a table.
     Switches,
     /// A stack of timelines, each with its store's card.
-    #[serde(rename = "Wires")]
     TimelinesWithStores,
     /// The runs take turns on the stage, each in the state machine of its lock.
     Turns,

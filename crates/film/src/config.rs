@@ -32,7 +32,6 @@ pub struct StageConfig {
     pub guards: Vec<Guard>,
     #[serde(default)]
     pub rules: JobBehaviour,
-    #[serde(rename = "cast")]
     pub workload: WorkloadKind,
     pub is_on_timers: bool,
     /// Whether all replicas use the same lock, which is not broken on purpose.

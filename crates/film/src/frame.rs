@@ -27,7 +27,6 @@ pub struct Frame {
     pub store: StoreSnapshot,
     pub messages: Vec<WireMessage>,
     /// The messages that stay on their wires until the next attempt.
-    #[serde(rename = "kept", default)]
     pub kept_messages: Vec<(KeepReason, WireMessage)>,
     pub bank: BankSnapshot,
     pub audit: Vec<AuditRow>,
@@ -45,7 +44,6 @@ pub struct Frame {
     #[serde(default)]
     pub past_faults: Vec<Fault>,
     /// The faults that begin or end with this frame.
-    #[serde(rename = "news")]
     pub changed_faults: Vec<Fault>,
 }
 
@@ -66,7 +64,6 @@ pub enum FrameChange {
     ArrivesLate,
     Starts,
     /// The replica has done its work, and waits before its last check.
-    #[serde(rename = "HasWorked")]
     WorkDone,
     Checked,
     /// The replica leaves the job before the bank has answered a payment.
@@ -75,14 +72,12 @@ pub enum FrameChange {
     FindsDone,
     Ends,
     /// Replicas of a fleet move at once.
-    #[serde(rename = "Together")]
     FleetMove,
     /// A tick fires while the replica's previous attempt goes on.
     StillBusy,
     /// The replica's timer fires too late to run the tick.
     Misses,
     /// An application's tick ends without a payment.
-    #[serde(rename = "GoesBy")]
     TickUnpaid,
     Paused,
     Resumed,
@@ -107,7 +102,6 @@ pub enum FrameChange {
     /// A link is healed, and throws away what it held back.
     Dropped,
     /// The script sends a command of its own to a store.
-    #[serde(rename = "Outsider")]
     ExternalCommand(Endpoint),
     ScriptsLost(Endpoint),
     SetupChanged,
@@ -119,7 +113,6 @@ pub enum FrameChange {
     TrafficStuck,
     ReportsLoss,
     AdapterFailed,
-    #[serde(rename = "Struck")]
     AppFault(crate::AppFault),
 }
 
@@ -139,7 +132,6 @@ pub struct ReplicaSnapshot {
     /// The next line to run. It stays on a call until that has returned.
     pub marker: Option<Anchor>,
     /// The line from which the wire to the store starts: the one that sent the latest command.
-    #[serde(rename = "port")]
     pub sending_line: Option<Anchor>,
     /// The results beside the lines.
     pub notes: Vec<(Anchor, String)>,
@@ -190,9 +182,7 @@ pub struct ReplicaSnapshot {
 pub enum LockWait {
     #[default]
     None,
-    #[serde(rename = "GoesOn")]
     Waiting,
-    #[serde(rename = "Over")]
     Ended,
 }
 
@@ -222,7 +212,6 @@ pub struct StoreSnapshot {
     /// The states that the lock has gone through after the initial `Free`.
     pub path: Vec<LockState>,
     /// The latest holder. It stays after its lease has expired, and goes when the lock is released.
-    #[serde(rename = "tenant")]
     pub last_holder: Option<LockHolder>,
     /// The last lease that ran out, as its owner and its end.
     pub expired: Option<(String, i64)>,
@@ -286,10 +275,8 @@ pub enum ClaimState {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeSnapshot {
-    #[serde(rename = "tenant")]
     pub holder: Option<LockHolder>,
     /// The replica whose key the node lost when it crashed.
-    #[serde(rename = "forgot")]
     pub lost_key_of: Option<String>,
     /// The node counts towards two grants at once.
     pub has_voted_twice: bool,

@@ -76,7 +76,7 @@ pub use in_flight::link_of;
 pub use index::LogIndex;
 pub use journal::{JournalEntry, JournalEntryKind, ProgramJournal, Tail};
 pub use message::{KeepReason, MessageAnswer, MessageVerb, WireMessage};
-pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
+pub use names::{endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::MachineOutline;
 pub use short_names::short_name;
 pub use short_text::{AMOUNT, euros, exact_span, pause_span, seconds, span, time_of_day};

@@ -50,7 +50,6 @@ pub enum MessageVerb {
     Complete,
     Release,
     /// A command that has no line of its own, such as a renewal. It shares one frame with its reply.
-    #[serde(rename = "Upkeep")]
     Auxiliary(CommandName),
 }
 

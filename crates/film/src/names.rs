@@ -5,7 +5,7 @@ use domain::ids::Endpoint;
 use domain::setup::StrategyName;
 
 /// The baseline and the lesson's four strategies, each with its title.
-pub const LESSON_STRATEGIES: [(&str, &str); 5] = [
+const LESSON_STRATEGIES: [(&str, &str); 5] = [
     ("none", "No lock"),
     ("pg-lease", "Database lease"),
     ("pg-claim", "Optimistic claim"),

@@ -15,7 +15,7 @@ pub struct SceneResult {
     /// Whether the run ended with an overlap, a double payment or a missed slot.
     #[serde(default)]
     pub is_harm: bool,
-    /// `None` if the scene asks something else, and in the results that earlier releases stored.
+    /// `None` if the scene asks something else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<Summary>,
     /// Only if the scene compares what its runs have cost.

@@ -194,7 +194,7 @@ mod tests {
     use super::from_file::{self, ExerciseSteps};
     use super::graded::Stopwatch;
 
-    /// Files of earlier releases have no notes.
+    /// A file need not have the notes.
     fn remove_note(action: &mut Action) {
         match action {
             Action::Sql(sql) => *sql = without_note(sql).to_owned(),

@@ -69,7 +69,6 @@ pub fn breaches(transcript: &Transcript) -> Vec<Breach> {
 }
 
 /// Like [`breaches`], but takes the last acquire as the author's test of whether the lock is free, however short its wait.
-/// The saved findings of earlier releases end like that.
 pub fn scenario(transcript: &Transcript) -> ScenarioVerdict {
     let mut breaches = breaches(transcript);
     let acquisitions = acquisition::all(transcript);

@@ -12,6 +12,11 @@ use super::{AtOnce, Bound, Expect, Homework, Scenario};
 impl Scenario {
     /// Serializes the scenario as a TOML file.
     pub fn to_toml(&self) -> String {
+        format!("version = {}\n{}", domain::format::VERSION, self.to_toml_without_version())
+    }
+
+    /// The part of the file that identifies the scenario.
+    pub fn to_toml_without_version(&self) -> String {
         let mut file = format!("name = {}\ntitle = {}\n", quoted(&self.name), quoted(&self.title));
         if self.timed {
             file.push_str("timed = true\n");

@@ -8,7 +8,6 @@ pub mod excerpt;
 use std::collections::BTreeMap;
 
 use domain::application::{Profile, Trial};
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::history::History;
@@ -22,30 +21,12 @@ pub const TAG: &str = "gallery";
 pub type Gallery = BTreeMap<String, GalleryResults>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredResults")]
+#[serde(default, deny_unknown_fields)]
 pub struct GalleryResults {
     /// The SHA-256 of the files that were measured. Only recipes have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     pub faults: BTreeMap<Trial, RecordedVerdict>,
-}
-
-/// Earlier releases wrote a date, and verdicts in words. Such a file can be updated, and its faults count as open.
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct StoredResults {
-    digest: Option<String>,
-    faults: BTreeMap<Trial, RecordedVerdict>,
-    #[serde(rename = "date")]
-    _date: IgnoredAny,
-    #[serde(rename = "verdicts")]
-    _verdicts: IgnoredAny,
-}
-
-impl From<StoredResults> for GalleryResults {
-    fn from(StoredResults { digest, faults, .. }: StoredResults) -> GalleryResults {
-        GalleryResults { digest, faults }
-    }
 }
 
 /// The result of one run.
@@ -89,14 +70,8 @@ impl RecordedVerdict {
 }
 
 impl GalleryResults {
-    /// The result of a fault. One of the first rules gets the outcome that its kinds of findings have today, as on the
-    /// page of its run.
     pub fn get(&self, trial: Trial) -> Option<RecordedVerdict> {
-        let mut recorded = self.faults.get(&trial)?.clone();
-        if recorded.rules == 1 {
-            recorded.verdict.recompute_outcomes();
-        }
-        Some(recorded)
+        self.faults.get(&trial).cloned()
     }
 
     /// Forgets all results, unless they were measured with the files that have this digest.

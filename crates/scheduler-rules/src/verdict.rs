@@ -36,7 +36,7 @@ use crate::history::History;
 use crate::wording::{capitalised, count_with_noun, seconds};
 use crate::{check, version};
 
-const OUTDATED_REMARK: &str = "This result is outdated, because an earlier release made the run with other faults.";
+const OUTDATED_REMARK: &str = "This result is outdated, because the fault is injected differently now.";
 const IDLE_MACHINE_HINT: &str = "Test on a machine that is otherwise idle.";
 
 /// What happened to a tick, or why nothing was measured. The worst come first.
@@ -275,17 +275,6 @@ impl AppVerdict {
             AppRunResult::Failed(TickOutcome::Stopped) => ReportSection::Lasting,
             _ if self.causes.contains(&FailureCause::EndlessRepeats) => ReportSection::Lasting,
             _ => trial.section(),
-        }
-    }
-
-    /// Derives the outcomes from the kinds of findings again. The first rules recorded only the nightly ones.
-    pub(crate) fn recompute_outcomes(&mut self) {
-        for strike_result in &mut self.strikes {
-            strike_result.nightly.get_or_insert(strike_result.outcome);
-            strike_result.outcome = FindingKind::worst(&strike_result.kinds);
-        }
-        if let Some(summary) = &mut self.outcome {
-            summary.outcome = FindingKind::worst(&self.kinds);
         }
     }
 

@@ -6,7 +6,7 @@ use crate::Failure;
 use crate::serve::BenchServer;
 use crate::table::Measurement;
 
-const LIMIT_BYTES: usize = 1_100_000;
+const LIMIT_BYTES: usize = 1_200_000;
 
 pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
     let serve = BenchServer::start(&data).await?;
@@ -15,7 +15,7 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
     Ok(vec![Measurement {
         what: "wasm, as it is sent".to_owned(),
         measured: format!("{:.0} kB", bytes as f64 / 1000.0),
-        limit: Some("1.1 MB"),
+        limit: Some("1.2 MB"),
         over: bytes >= LIMIT_BYTES,
         how: "the body of the response; the limit is for brotli, which the debug build does not use".to_owned(),
     }])

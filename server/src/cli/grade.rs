@@ -11,8 +11,8 @@ use course::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise}
 use domain::grading::NightResult;
 use domain::strategy::your_lock::Script;
 use engine::lab::{Lab, LabConfig};
-use engine::protocol::adapter::AdapterProgram;
 use engine::output;
+use engine::protocol::adapter::AdapterProgram;
 use engine::run::export::Export;
 use grader::commented;
 use scenario::Scenario;
@@ -27,10 +27,6 @@ const LOCK_NAME: &str = "mine";
 
 /// The maximum number of bytes read from a submitted file. No exercise allows a longer submission.
 const MAX_FILE_BYTES: u64 = 64 * 1024;
-
-/// The numbers that earlier releases listed, from 1. Scripts rely on them, so they do not follow the pages.
-const EXERCISES_BY_NUMBER: [&str; 12] =
-    ["release", "lease", "keep", "claim", "fence", "redlock", "break", "choose", "own-lock", "renew", "rescue", "pay"];
 
 /// Options of `aegis grade`.
 #[derive(Clone, Debug, ClapArgs)]
@@ -73,14 +69,9 @@ pub fn main(args: Args) -> ExitCode {
     command::run(read_request(&args), lab, grade)
 }
 
-fn exercise_by_number(text: &str) -> Option<&'static Exercise> {
-    let index = text.parse::<usize>().ok()?.checked_sub(1)?;
-    exercise(EXERCISES_BY_NUMBER.get(index)?)
-}
-
 fn read_request(args: &Args) -> Result<GradeRequest, Vec<String>> {
     let name = args.exercise.as_deref().unwrap_or_default();
-    let Some(exercise) = exercise(name).or_else(|| exercise_by_number(name)) else {
+    let Some(exercise) = exercise(name) else {
         let names: Vec<_> = EXERCISES.iter().map(|exercise| exercise.slug).collect();
         return Err(vec![format!("there is no exercise {name:?}; the exercises are {}", names.join(", "))]);
     };

@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 use clap::Args as ClapArgs;
 use domain::guard::Guard;
-use domain::incident::Incident;
 use domain::matrix::Coverage;
 use domain::setup::StrategyName;
 use domain::strategy;
@@ -40,8 +39,7 @@ pub struct Args {
     /// Strategies, separated by commas; `strategy/mutant` for a broken variant (default: all strategies).
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     strategies: Vec<String>,
-    /// Faults, separated by commas; `everyday` for those of the page's first view, except network-partition and
-    /// store-restarts, which run only by name (default: those under "More faults").
+    /// Faults, separated by commas; `everyday` for those of the page's first view (default: those under "More faults").
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     faults: Vec<String>,
     /// The bank's checks, separated by commas: none, max-seen, current-epoch, unique-slot, or all.
@@ -76,17 +74,11 @@ pub fn main(args: Args) -> ExitCode {
     command::run(selection, lab, |selection, lab, cancel| measure(args, selection, lab, cancel))
 }
 
-/// The name that stands for the incidents, except those of [`ONLY_BY_NAME`].
+/// The name that stands for all incidents.
 const EVERYDAY: &str = "everyday";
-/// Users' builds rely on the exit code of `--require everyday`, so that group does not grow.
-const ONLY_BY_NAME: [Incident; 2] = [Incident::NetworkPartition, Incident::StoreRestarts];
-
-fn is_in_everyday(fault: &MatrixFault) -> bool {
-    fault.incident.is_some_and(|incident| !ONLY_BY_NAME.contains(&incident))
-}
 
 fn faults_named(name: &str) -> impl Iterator<Item = &'static MatrixFault> {
-    faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && is_in_everyday(fault)))
+    faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && fault.incident.is_some()))
 }
 
 /// The part of the matrix to measure.
@@ -400,6 +392,8 @@ fn save_runs(folder: &Path, measured: &MeasuredCell) -> Result<(), String> {
 mod tests {
     use clap::{Command, FromArgMatches};
 
+    use domain::incident::Incident;
+
     use super::*;
 
     fn selected(line: &str) -> Vec<&'static str> {
@@ -409,14 +403,10 @@ mod tests {
     }
 
     #[test]
-    fn partition_and_restart_run_only_by_name() {
-        let everyday = "wake-together late-timer long-job crash-before-paying crash-after-paying long-pause \
-                        lost-reply store-fails-over";
+    fn everyday_means_all_ten_faults() {
         for line in ["matrix --faults everyday", "matrix --require everyday", "matrix --retry"] {
-            assert_eq!(selected(line).join(" "), everyday, "{line}");
+            assert_eq!(selected(line), Incident::ALL.map(Incident::name), "{line}");
         }
         assert!(selected("matrix").into_iter().all(|name| Incident::named(name).is_none()));
-        let by_name = selected("matrix --retry --faults network-partition,store-restarts");
-        assert_eq!(by_name, ["network-partition", "store-restarts"]);
     }
 }

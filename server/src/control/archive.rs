@@ -24,6 +24,7 @@ use tokio::time::timeout;
 use crate::control::Control;
 use crate::control::runs::StoredRun;
 use crate::control::verdict::StoredVerdict;
+use crate::upgrade;
 
 /// How many of a learner's runs are listed per category (the first part of a run's tag, such as `homework`).
 const MAX_LISTED_PER_CATEGORY: u32 = 200;
@@ -132,8 +133,8 @@ impl RunArchive {
             cache.deletion_count
         };
         let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunArchiveError::NotFound)?;
-        let events: Result<Vec<Event>, _> = text.lines().map(serde_json::from_str).collect();
-        let log = Arc::new(Log::from_events(events.map_err(|error| RunArchiveError::Broken(error.to_string()))?));
+        let events = upgrade::stored_log(&text).map_err(|error| RunArchiveError::Broken(error.to_string()))?;
+        let log = Arc::new(Log::from_events(events));
         let mut cache = self.cache.lock();
         if cache.deletion_count == deletions_before_load {
             cache.insert(id, &log);
@@ -230,8 +231,7 @@ fn is_outdated(run: &StoredRun) -> bool {
 
 /// Checks a stored log, which has one event per line, and returns the verdict as JSON.
 fn verdict_of(log: &str) -> Result<serde_json::Value, serde_json::Error> {
-    let events: Result<Vec<_>, _> = log.lines().map(|line| serde_json::from_str::<Event>(line).map(Arc::new)).collect();
-    serde_json::to_value(StoredVerdict::of(&events?))
+    serde_json::to_value(StoredVerdict::of(&upgrade::stored_log(log)?))
 }
 
 /// The database row of a run. `None` if the log is incomplete.
@@ -274,8 +274,7 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
         effects_per_slot: verdict.most_effects(),
     });
     let is_untitled = judged && run.title == script::UNTITLED;
-    // Earlier releases have left added replicas out of the set-up.
-    let replicas = run.setup["replicas"].as_array().map_or(0, Vec::len).max(verdict.outcomes.len());
+    let replicas = run.setup["replicas"].as_array().map_or(0, Vec::len);
     // A live run goes on after a failure of the lab, and ends for another reason.
     let ended = match verdict.lab_failure {
         Some(_) => EndReason::LabFailed,

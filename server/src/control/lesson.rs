@@ -46,7 +46,7 @@ from_row!(ProofRow: mark, run, event, proved_at);
 const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 
 /// Builds the query that stores a proof. An existing proof of the same goal is kept.
-fn insert_proof<'a>(learner: &'a str, row: &'a ProofRow) -> Query<'a, Postgres, PgArguments> {
+pub(crate) fn insert_proof<'a>(learner: &'a str, row: &'a ProofRow) -> Query<'a, Postgres, PgArguments> {
     sqlx::query(
         "insert into lesson_proofs (learner, mark, run, event, proved_at) values ($1, $2, $3, $4, $5) \
          on conflict (learner, mark) do nothing",

@@ -1,7 +1,6 @@
 //! Stores the matrix of each learner: guesses and measured results.
 
 use app::matrix::Guess;
-use chrono::{DateTime, Utc};
 use domain::guard::{Guard, guard_name};
 use engine::error::LabError;
 use serde_json::Value;
@@ -33,7 +32,7 @@ impl CellKey {
     }
 
     /// A statement whose first five parameters are the learner and this key.
-    fn query(&self, learner: &str, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
+    pub(crate) fn query(&self, learner: &str, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
         sqlx::query(sql)
             .bind(learner)
             .bind(&self.script)
@@ -54,7 +53,7 @@ pub struct MeasuredRow {
     pub figures: Option<Value>,
     /// The id of the stored run.
     pub run: Option<String>,
-    /// A hash of the scenario that was run, used to detect outdated results. `None` in rows from older versions.
+    /// A hash of the scenario that was run, used to detect outdated results. `None` if it is not known.
     pub script_hash: Option<String>,
 }
 
@@ -65,9 +64,11 @@ pub struct LessonRun {
     pub id: String,
     pub tag: String,
     pub verdict: Value,
+    /// The version of the judge that computed the verdict.
+    pub judge: i32,
 }
 
-from_row!(LessonRun: id, tag, verdict);
+from_row!(LessonRun: id, tag, verdict, judge);
 
 impl Control {
     /// Stores a guess, replacing the previous one. Returns false and changes nothing if the cell has a result.
@@ -95,13 +96,6 @@ impl Control {
         Ok(query.bind(learner).try_map(read).fetch_all(self.pool()).await?)
     }
 
-    /// When the learner made each of their guesses.
-    pub async fn guess_times(&self, learner: &str) -> Result<Vec<(CellKey, DateTime<Utc>)>, LabError> {
-        let read = |row: PgRow| Ok((CellKey::read(&row)?, row.try_get("said_at")?));
-        let query = sqlx::query("select fault as script, * from predictions where learner = $1");
-        Ok(query.bind(learner).try_map(read).fetch_all(self.pool()).await?)
-    }
-
     /// Stores a result, replacing the previous one.
     pub async fn save_measured(&self, learner: &str, key: &CellKey, row: &MeasuredRow) -> Result<(), LabError> {
         let query = key.query(
@@ -118,13 +112,6 @@ impl Control {
         Ok(())
     }
 
-    /// Replaces the figures of the result that `run` produced. A newer result of the same cell is not touched.
-    pub async fn save_figures(&self, learner: &str, run: &str, figures: &Value) -> Result<(), LabError> {
-        let query = sqlx::query("update measured set figures = $3 where learner = $1 and run = $2");
-        query.bind(learner).bind(run).bind(figures).execute(self.pool()).await?;
-        Ok(())
-    }
-
     pub async fn measured(&self, learner: &str) -> Result<Vec<(CellKey, MeasuredRow)>, LabError> {
         let read = |row: PgRow| Ok((CellKey::read(&row)?, sqlx::FromRow::from_row(&row)?));
         let query = sqlx::query("select * from measured where learner = $1");
@@ -134,7 +121,7 @@ impl Control {
     /// The runs behind the learner's results in the lesson, which are those that were watched to their end.
     pub async fn lesson_runs(&self, learner: &str) -> Result<Vec<LessonRun>, LabError> {
         let query = sqlx::query_as(
-            "select id, tag, verdict from runs where tag is not null and id in ( \
+            "select id, tag, verdict, judge from runs where tag is not null and id in ( \
                  select jsonb_path_query(value, '$.*.run') #>> '{}' from progress \
                  where learner = $1 and key like 'lesson/%/results') \
              order by ended_at",

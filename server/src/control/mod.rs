@@ -47,7 +47,7 @@ use std::time::Duration;
 use engine::address;
 use engine::error::LabError;
 use engine::lab::Lab;
-use sqlx::migrate::Migrator;
+use sqlx::migrate::{MigrateError, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{Connection, PgPool};
 use tokio::sync::OnceCell;
@@ -64,6 +64,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long [`Control::ping`] waits.
 const PING_TIMEOUT: Duration = Duration::from_secs(1);
 const STATEMENT_TIMEOUT_MS: &str = "10000";
+const NEWER_DATA: &str = "a newer Aegis has written the learners' data; install that one, or choose other data";
 
 pub struct Control {
     pool: PgPool,
@@ -86,6 +87,11 @@ impl Control {
                     Control::start_private(config, place).await?
                 }
             });
+            if let Err(error) = Box::pin(crate::upgrade::database(&control)).await {
+                control.close().await;
+                return Err(error);
+            }
+
             let closing = control.clone();
             lab.before_close(async move { closing.close().await }).await;
             Ok(control)
@@ -148,6 +154,9 @@ async fn open_pool_and_migrate(options: PgConnectOptions) -> Result<PgPool, LabE
         .options([("statement_timeout", STATEMENT_TIMEOUT_MS), ("idle_in_transaction_session_timeout", "30000")]);
     let pool = PgPoolOptions::new().max_connections(10).acquire_timeout(CONNECT_TIMEOUT).idle_timeout(IDLE_TIMEOUT);
     let pool = pool.connect_with(options).await?;
-    MIGRATIONS.run(&pool).await?;
-    Ok(pool)
+    match MIGRATIONS.run(&pool).await {
+        Ok(()) => Ok(pool),
+        Err(MigrateError::VersionMissing(_)) => Err(LabError::Lab(NEWER_DATA.to_owned())),
+        Err(error) => Err(error.into()),
+    }
 }

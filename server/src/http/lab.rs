@@ -9,18 +9,16 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
-use axum::{Form, Json, Router};
+use axum::{Form, Router};
 use domain::incident::Incident;
 use domain::setup::SetupChange;
 use serde::Deserialize;
 
 use super::App;
 use super::learner::Learner;
-use super::lesson::wants_json;
 use super::pages::{not_opened, problem, run_page, show_run};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::compat::lab::{FAULTS, set_gated, tick_json};
 use crate::live::{OpenError, StartRequest, TickMode};
 
 const TICK_PATH: &str = "/lab/tick";
@@ -33,17 +31,11 @@ const RATE_LIMIT_BURST: u32 = 20;
 const RATE_LIMIT_INTERVAL_MS: u64 = 500;
 
 pub fn router() -> Router<App> {
-    Router::new()
-        .route("/lab", get(page).post(restart))
-        .route(
-            "/api/lab/tick",
-            get(async |State(app): State<App>, learner: Learner| Json(tick_json(&app.sessions, &learner.0, None))),
-        )
-        .merge(rate_limited(
-            Router::new().route(TICK_PATH, post(play_incident)),
-            RATE_LIMIT_BURST,
-            RATE_LIMIT_INTERVAL_MS,
-        ))
+    Router::new().route("/lab", get(page).post(restart)).merge(rate_limited(
+        Router::new().route(TICK_PATH, post(play_incident)),
+        RATE_LIMIT_BURST,
+        RATE_LIMIT_INTERVAL_MS,
+    ))
 }
 
 fn is_browser(headers: &HeaderMap) -> bool {
@@ -105,34 +97,18 @@ impl LabForm {
 }
 
 /// Starts the lab again with another lock or number of replicas, or by hand, or on timers. The old session is saved as a run.
-async fn restart(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(form): Form<LabForm>) -> Response {
-    let started = match form.gated {
-        Some(gated) if !is_browser(&headers) => set_gated(&app.sessions, &learner.0, gated).await,
-        _ => form.start(&app, &learner, None).await,
-    };
+async fn restart(State(app): State<App>, learner: Learner, Form(form): Form<LabForm>) -> Response {
+    let started = form.start(&app, &learner, None).await;
     form.redirect_or_queue(&app, "/lab", started)
 }
 
-/// Starts the lab again, and plays an incident. Without a fault, both replicas wake together.
-async fn play_incident(
-    State(app): State<App>,
-    learner: Learner,
-    headers: HeaderMap,
-    Form(form): Form<LabForm>,
-) -> Response {
-    let alias = FAULTS.iter().find(|(name, ..)| *name == form.fault).map(|(.., incident)| *incident);
-    let default_incident = form.fault.is_empty().then_some(Incident::WakeTogether);
-    let Some(incident) = Incident::named(&form.fault).or(alias).or(default_incident) else {
+/// Starts the lab again, and plays an incident.
+async fn play_incident(State(app): State<App>, learner: Learner, Form(form): Form<LabForm>) -> Response {
+    let Some(incident) = Incident::named(&form.fault) else {
         let incident_names = Incident::ALL.map(Incident::name).join(", ");
-        let error = ApiError::Bad(format!("The lab has no such fault. Choose one of {incident_names}."));
-        return if wants_json(&headers) { error.into_response() } else { problem(error) };
+        return problem(ApiError::Bad(format!("The lab has no such fault. Choose one of {incident_names}.")));
     };
-    match form.start(&app, &learner, Some(incident)).await {
-        started if !wants_json(&headers) => form.redirect_or_queue(&app, TICK_PATH, started),
-        Ok(()) => Json(tick_json(&app.sessions, &learner.0, None)).into_response(),
-        Err(OpenError::InLine { position }) => {
-            Json(tick_json(&app.sessions, &learner.0, Some(position))).into_response()
-        }
-        Err(error) => ApiError::from(error).into_response(),
-    }
+
+    let started = form.start(&app, &learner, Some(incident)).await;
+    form.redirect_or_queue(&app, TICK_PATH, started)
 }

@@ -6,31 +6,28 @@
 //! | `GET /lesson`, `/lesson/glossary`, `/lesson/certificate` | pages |
 //! | `GET /lesson/{step}` | the page of a step; `?scene=` selects one of its tabs, and `&route=short` the short route |
 //! | `POST /lesson/{step}` | a form of a step; `run_form` lists the fields |
-//! | `GET /api/lesson/steps/{step}`, `/lesson/{step}/parts` | the state of a step as JSON, and as an HTML fragment |
+//! | `GET /api/lesson/steps/{step}` | the state of a step as JSON |
 //! | `GET /lesson/guide`, `POST /lesson/guide` | the recommendation for the learner's own job |
 //! | `GET /api/lesson/guide` | the state of that page as JSON |
 //! | `GET /api/lesson/progress`, `POST /api/lesson/progress` | export and import of the progress |
 //! | `GET /api/lesson/events` | an event stream that notifies of changes |
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use app::Page;
+use app::lesson::job::JobPage;
 use app::lesson::pages::certificate::CertificateData;
-use app::lesson::pages::decision::WrittenDecision;
-use app::lesson::pages::step::fragment;
 use app::lesson::pages::{LessonPage, short_route};
+use app::lesson::scenes::data::LearnerState;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
+use course::lesson::LessonStep;
 use course::lesson::advice::JobProfile;
 use course::lesson::learner_test::LearnerTest;
-use course::lesson::{LessonStep, legacy};
-use engine::run::log::RunId;
-use tokio::time::timeout;
 
 use super::App;
 use super::homework::homework_progress;
@@ -38,7 +35,6 @@ use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::compat;
 use crate::tutor::{TutorError, learner_test, progress};
 
 /// The rate limit for the lesson's `POST` requests, per learner.
@@ -49,11 +45,6 @@ const RATE_LIMIT_BURST: u32 = 40;
 /// homework submissions.
 pub(super) const MAX_PROGRESS_BYTES: usize = 16 * 1024 * 1024;
 pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
-
-/// The header of requests that expect an HTML fragment instead of a redirect.
-const FRAGMENTS_HEADER: &str = "x-parts";
-/// How long a form with `see` waits for its run, in order to lead to it.
-const RUN_WAIT_TIMEOUT: Duration = Duration::from_secs(25);
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
@@ -69,7 +60,6 @@ pub fn router() -> Router<App> {
         .route("/api/lesson/guide", get(guide_data))
         .route("/api/lesson/steps/{step}", get(learner_state))
         .route("/lesson/{step}", get(step))
-        .route("/lesson/{step}/parts", get(step_fragment))
         .route(PROGRESS_PATH, get(export))
         .merge(changes)
 }
@@ -113,55 +103,30 @@ async fn guide(State(app): State<App>, learner: Learner) -> Response {
     }
 }
 
-async fn guide_data(State(app): State<App>, learner: Learner, headers: HeaderMap) -> Result<Response, ApiError> {
-    if compat::is_needed(&headers) {
-        return Ok(Json(compat::fields::guide(&app.tutor, &learner.0).await?).into_response());
-    }
-    Ok(Json(app.tutor.job_page(&learner.0).await?).into_response())
+async fn guide_data(State(app): State<App>, learner: Learner) -> Result<Json<JobPage>, ApiError> {
+    Ok(Json(app.tutor.job_page(&learner.0).await?))
 }
 
 async fn submit_guide_form(
     State(app): State<App>,
     learner: Learner,
     headers: HeaderMap,
-    Form(mut fields): Form<BTreeMap<String, String>>,
+    Form(fields): Form<BTreeMap<String, String>>,
 ) -> Response {
-    let job_fields = serde_json::json!(JobProfile::default());
-    let is_about_job = fields.keys().any(|name| name == "see" || job_fields.get(name).is_some());
-    let result = if is_about_job {
-        run_guide_form(&app, &learner.0, &headers, fields).await
-    } else {
-        // Pages of earlier releases send a decision in free text. Keep accepting it.
-        fields.retain(|_, text| !text.trim().is_empty());
-        app.tutor.decide(&learner.0, &WrittenDecision(fields)).await.map(|()| None)
-    };
-    match (result, wants_json(&headers)) {
-        (Ok(_), true) if is_about_job => guide_data(State(app), learner, headers).await.into_response(),
-        (Ok(_), true) => StatusCode::NO_CONTENT.into_response(),
-        (Ok(Some(run)), false) if timeout(RUN_WAIT_TIMEOUT, app.tutor.played(&run)).await == Ok(true) => {
-            Redirect::to(&format!("/runs/{run}?play=1")).into_response()
-        }
-        (Ok(_), false) => Redirect::to("/lesson/guide").into_response(),
+    match (store_job(&app, &learner.0, fields).await, wants_json(&headers)) {
+        (Ok(()), true) => guide_data(State(app), learner).await.into_response(),
+        (Ok(()), false) => Redirect::to("/lesson/guide").into_response(),
         (Err(error), true) => ApiError::from(error).into_response(),
         (Err(error), false) => problem(error.into()),
     }
 }
 
-/// Stores the answers about the learner's job, and starts the run that `case_to_show` names.
-async fn run_guide_form(
-    app: &App,
-    learner: &str,
-    headers: &HeaderMap,
-    mut fields: BTreeMap<String, String>,
-) -> Result<Option<RunId>, TutorError> {
-    let case_to_show = fields.remove("see").unwrap_or_default();
-    if !fields.is_empty() {
-        let job = serde_json::from_value(serde_json::json!(fields));
-        let job =
-            job.map_err(|error| TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page.")))?;
-        app.tutor.describe_job(learner, job).await?;
+/// Stores the answers about the learner's job.
+async fn store_job(app: &App, learner: &str, fields: BTreeMap<String, String>) -> Result<(), TutorError> {
+    match serde_json::from_value::<JobProfile>(serde_json::json!(fields)) {
+        Ok(job) => app.tutor.describe_job(learner, job).await,
+        Err(error) => Err(TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page."))),
     }
-    if compat::is_needed(headers) { app.tutor.see_case(learner, &case_to_show).await } else { Ok(None) }
 }
 
 async fn step(
@@ -169,17 +134,8 @@ async fn step(
     Path(step): Path<String>,
     Query(query): Query<BTreeMap<String, String>>,
     learner: Learner,
-    headers: HeaderMap,
 ) -> Response {
     let is_on_route = query.get("route").is_some_and(|route| route == "short");
-    if let Some((number, scene)) = progress::number(&step).zip(query.get("scene")).filter(|_| is_browser(&headers)) {
-        if let Some(stop) = legacy::current_route_scene(number, scene).filter(|_| is_on_route) {
-            return Redirect::to(&short_route::path(stop)).into_response();
-        }
-        if let Some((number, main)) = legacy::repeated_scene(number, scene) {
-            return Redirect::to(&format!("/lesson/{number}?scene={main}")).into_response();
-        }
-    }
     let page = async {
         let step = find_step(&step)?;
         if let Some(scene) = query.get("scene") {
@@ -203,31 +159,12 @@ async fn learner_state(
     State(app): State<App>,
     Path(step): Path<String>,
     learner: Learner,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
-    let learner_state = app.tutor.learner_state(&learner.0, find_step(&step)?).await?;
-    if compat::is_needed(&headers) {
-        return Ok(Json(compat::fields::with_show(&learner_state, &learner_state.animation)).into_response());
-    }
-    Ok(Json(learner_state).into_response())
-}
-
-async fn step_fragment(
-    State(app): State<App>,
-    Path(step): Path<String>,
-    learner: Learner,
-) -> Result<Html<String>, ApiError> {
-    Ok(Html(fragment(app.tutor.page(&learner.0, find_step(&step)?).await?)))
+) -> Result<Json<LearnerState>, ApiError> {
+    Ok(Json(app.tutor.learner_state(&learner.0, find_step(&step)?).await?))
 }
 
 fn find_step(number: &str) -> Result<&'static LessonStep, TutorError> {
     progress::number(number).and_then(course::lesson::step).ok_or(TutorError::NoStep)
-}
-
-/// Only a browser asks for XHTML. Some HTTP libraries ask for `text/html` by default.
-fn is_browser(headers: &HeaderMap) -> bool {
-    let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok());
-    accept.is_some_and(|accept| accept.contains("application/xhtml+xml"))
 }
 
 pub(super) fn wants_json(headers: &HeaderMap) -> bool {
@@ -245,13 +182,11 @@ async fn submit_form(
     if field(&fields, "save").is_some() {
         return saved_file(&app, &learner.0, &fields).await.unwrap_or_else(|error| problem(error.into()));
     }
-    let (wants_json, wants_parts) = (wants_json(&headers), headers.contains_key(FRAGMENTS_HEADER));
-    match run_form(&app, &learner.0, &step, &headers, &fields).await {
-        Ok(()) if wants_json => learner_state(State(app), Path(step), learner, headers).await.into_response(),
-        Ok(()) if wants_parts => step_fragment(State(app), Path(step), learner).await.into_response(),
-        Ok(()) => Redirect::to(&format!("/lesson/{step}")).into_response(),
-        Err(error) if wants_json || wants_parts => ApiError::from(error).into_response(),
-        Err(error) => problem(error.into()),
+    match (run_form(&app, &learner.0, &step, &fields).await, wants_json(&headers)) {
+        (Ok(()), true) => learner_state(State(app), Path(step), learner).await.into_response(),
+        (Ok(()), false) => Redirect::to(&format!("/lesson/{step}")).into_response(),
+        (Err(error), true) => ApiError::from(error).into_response(),
+        (Err(error), false) => problem(error.into()),
     }
 }
 
@@ -276,13 +211,7 @@ async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Re
 }
 
 /// Performs the action that a lesson form requests. It first stores the prediction or the test that comes with it.
-async fn run_form(
-    app: &App,
-    learner: &str,
-    step: &str,
-    headers: &HeaderMap,
-    fields: &[(String, String)],
-) -> Result<(), TutorError> {
+async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, String)]) -> Result<(), TutorError> {
     let (tutor, step) = (&app.tutor, find_step(step)?);
     let field = |name: &str| field(fields, name);
     if let Some(question) = field("predict") {
@@ -296,14 +225,7 @@ async fn run_form(
         tutor.build_test(learner, step, picks.map(Option::unwrap_or_default)).await?;
     }
     for (name, value) in fields {
-        let (name, value) = compat::forms::of_first_release(step, name, value).unwrap_or((name, value));
-        // Today's page sends `open` for a puzzle if it cannot replay the result of an earlier release.
-        if (compat::is_needed(headers) || name == "open")
-            && tutor.handle_stepped_scene_form(learner, step, name, value).await?
-        {
-            return Ok(());
-        }
-        return match (name, field("script").zip(field("strategy"))) {
+        return match (name.as_str(), field("script").zip(field("strategy"))) {
             ("scene", _) => tutor.select(learner, step, value).await,
             ("open", _) => tutor.open(learner, step, value).await,
             ("go_on", _) => tutor.resume(learner, step, value).await,

@@ -18,7 +18,7 @@
 use app::Page;
 use app::matrix::{CellName, Guess, MatrixQuery, Retry, Subset};
 use axum::extract::{Path, Query, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
@@ -34,7 +34,6 @@ use super::learner::Learner;
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::compat;
 use crate::matrix::board::{BoardError, MatrixBoard, is_main};
 use crate::matrix::job::MatrixJob;
 use crate::matrix::queue::StartError;
@@ -184,15 +183,8 @@ async fn page_data(
     State(app): State<App>,
     Query(params): Query<Params>,
     learner: Learner,
-    headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let strategy = params.strategy.clone();
-    let page = app.board.page(&learner.0, params.into_query()?).await?;
-    if compat::is_needed(&headers) {
-        let answer = compat::fields::matrix(&app.lab, &app.board, &learner.0, &page, strategy).await;
-        return Ok(Json(answer.map_err(ApiError::lab)?).into_response());
-    }
-    Ok(Json(page).into_response())
+    Ok(Json(app.board.page(&learner.0, params.into_query()?).await?).into_response())
 }
 
 /// An operation on the matrix, requested by a form or through the API.

@@ -12,7 +12,7 @@
 //! | `GET /diagnose/{symptom}` | all causes of `twice`, `never` and `late` |
 //! | `/homework...`, `/api/homework...` | exercises, see `homework` |
 //! | `GET /lab?tab=commands`, also on `/runs/{id}` | open the drawer on a tab |
-//! | `POST /lab/tick`, `GET /api/lab/tick` | play a tick in a new live session; that tick's frames |
+//! | `POST /lab/tick` | play an incident in a new live session |
 //! | `POST /api/lab/start` | start the lab again, with a changed set-up or an incident |
 //! | `POST /lab` | start a new live session; with `gated=true` the learner steps through it |
 //! | `GET /lab/moves?setup=S&do=M`, `POST /lab/moves` | show a list of moves; play it in a new live session |
@@ -21,8 +21,6 @@
 //! | `GET /api/runs` | the learner's stored runs |
 //! | `GET /api/runs/{id}/events?after=N` | server-sent events; the header `Last-Event-ID` overrides `after` |
 //! | `GET /api/runs/{id}/log?after=N&limit=M` | a part of the event log |
-//! | `GET /api/runs/{id}/machine?at=N&schedule=S&replica=R` | the strategy's state machine at an event, as HTML |
-//! | `GET /api/runs/{id}/steps?at=N&schedule=S` | the next step of each replica at an event, as HTML |
 //! | `GET /api/runs/{id}/moves` | the moves of a step-by-step session that can be taken back |
 //! | `GET /api/runs/{id}/scenario` | the run as a scenario file |
 //! | `GET /api/runs/{id}/export` | the run as one JSON file |

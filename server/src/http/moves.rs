@@ -7,10 +7,9 @@ use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Router};
-use domain::action::{Action, Wait};
+use domain::action::Action;
 use domain::setup::Setup;
 use engine::run::move_list::{self, ListedMove};
-use engine::run::player::MAX_WAIT_MS;
 use serde::Deserialize;
 
 use super::App;
@@ -46,9 +45,7 @@ impl MovesQuery {
     fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
         let (setup, actions) =
             move_list::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
-        // Links of earlier releases wait for the time that passed while a store was down.
-        let is_short_wait = |action: &Action| matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)));
-        match actions.iter().filter(|action| !is_short_wait(action)).find_map(why_only_in_files) {
+        match actions.iter().find_map(why_only_in_files) {
             Some(why) => Err(ApiError::Bad(why.to_owned())),
             None => Ok((setup, actions)),
         }

@@ -36,7 +36,7 @@ async fn command(
 /// Plays a solution, and leads to its run.
 async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
     let Some(puzzle) = course::lesson::puzzle::find(&id) else { return problem(ApiError::NotFound("puzzle")) };
-    match app.tutor.play_for_form(&learner.0, puzzle, PuzzleCommand::ShowMe).await {
+    match app.tutor.play_solution(&learner.0, puzzle).await {
         Ok(run) => Redirect::to(&format!("/runs/{run}")).into_response(),
         Err(error) => problem(error.into()),
     }

@@ -5,13 +5,12 @@ use std::sync::{Arc, LazyLock};
 
 use app::run::data::MAX_NAME_CHARS;
 use app::run::data::MoveHistory;
-use app::run::state::RunProjection;
 use axum::Json;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Query, Request, State};
 use axum::http::{StatusCode, header};
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
 use domain::event::{EndReason, Event};
 use engine::run::export::{Export, ImportError};
@@ -44,8 +43,6 @@ pub fn router() -> Router<App> {
         .route("/api/runs/{id}/log", get(log).layer(quick_compression()))
         .route("/api/runs/{id}/name", put(rename))
         .route("/api/runs/{id}/link", put(keep_link))
-        .route("/api/runs/{id}/machine", get(machine))
-        .route("/api/runs/{id}/steps", get(steps))
         .route("/api/runs/{id}/timeline", get(timeline))
         .route("/api/runs/{id}/moves", get(moves))
         .route("/api/runs/{id}/scenario", get(scenario))
@@ -141,40 +138,6 @@ async fn log(
     Ok(if page.packed { domain::packed::pack_events(&events).into_response() } else { Json(events).into_response() })
 }
 
-#[derive(Deserialize)]
-struct PositionQuery {
-    /// The sequence number of the last event to include.
-    at: u64,
-    schedule: String,
-    /// The replica to show. If empty, defaults to the replica that most recently entered its critical section.
-    #[serde(default)]
-    replica: String,
-}
-
-/// Renders the strategy's state machine as HTML, as of the requested event.
-async fn machine(
-    State(app): State<App>,
-    Path(id): Path<String>,
-    Query(position): Query<PositionQuery>,
-) -> Result<Html<String>, ApiError> {
-    let log = find_log(&app, &id).await?;
-    let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
-    let events = events.iter().map(|event| &**event);
-    Ok(Html(app::run::machine::html(events, &position.schedule, &position.replica)))
-}
-
-/// Renders each replica's next step as HTML, as of the requested event.
-async fn steps(
-    State(app): State<App>,
-    Path(id): Path<String>,
-    Query(position): Query<PositionQuery>,
-) -> Result<Html<String>, ApiError> {
-    let log = find_log(&app, &id).await?;
-    let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
-    let state = RunProjection::of(events.iter().map(Arc::as_ref));
-    Ok(Html(crate::compat::lab::steps_html(&state, &position.schedule, move_history(&app, &id).await)))
-}
-
 /// Returns the undo history of a live run, or `null` if the run has ended.
 async fn moves(State(app): State<App>, Path(id): Path<String>) -> Result<Json<Option<MoveHistory>>, ApiError> {
     find_log(&app, &id).await?;
@@ -230,7 +193,7 @@ async fn import(
 
 async fn import_file(app: &App, learner: &Learner, body: Bytes) -> Result<(StatusCode, Json<Value>), ApiError> {
     let parsed = tokio::task::spawn_blocking(move || {
-        let export = Export::read(&body).map_err(invalid)?;
+        let export = crate::upgrade::exported_run(&body).map_err(invalid)?;
         let scenario = export.scenario.clone();
         // Use a new id, because the id in the file may belong to another run, even to a live one.
         Ok::<_, ApiError>((scenario, export.with_run_id(new_run_id()).map_err(invalid)?))

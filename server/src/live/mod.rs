@@ -129,7 +129,8 @@ impl Sessions {
             Ok(interrupted) => interrupted,
             Err(error) => return tracing::error!(%error, "interrupted runs cannot be read"),
         };
-        for run in interrupted {
+        for mut run in interrupted {
+            crate::upgrade::log(&mut run.events);
             match self.0.archive.save(Some(&run.owner), &run.events).await {
                 Ok(_) => run.discard(),
                 Err(error) => {

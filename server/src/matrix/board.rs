@@ -294,8 +294,7 @@ impl MatrixBoard {
         }
         let file = testers::matrix::report::default_folder(&self.lab).join(format!("{stem}.json"));
         let json = tokio::fs::read(file).await.map_err(|_| RunArchiveError::NotFound)?;
-        let export =
-            engine::run::export::Export::read(&json).map_err(|error| RunArchiveError::Broken(error.to_string()))?;
+        let export = crate::upgrade::exported_run(&json).map_err(|error| RunArchiveError::Broken(error.to_string()))?;
         Ok(self.archive.save(Some(learner), &export.events).await?)
     }
 
@@ -332,7 +331,7 @@ impl MatrixBoard {
 }
 
 /// A cell's result in the form that `aegis matrix` reports.
-pub fn as_reported(shown: &ShownCell, query: &MatrixQuery) -> Option<cell::MeasuredCell> {
+fn as_reported(shown: &ShownCell, query: &MatrixQuery) -> Option<cell::MeasuredCell> {
     let CellResult { coverage, why, figures, outdated, .. } = shown.measured.clone()?;
     let cell = Cell::new(faults::find(&shown.name.fault)?, shown.name.strategy.as_str().into(), query.guard);
     let cell = cell.with_retry(query.retry == Retry::On);

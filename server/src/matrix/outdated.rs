@@ -25,9 +25,13 @@ fn script_hash(cell: &Cell) -> Option<String> {
 /// Whether `hash` matches the current script of the matrix cell. Always true for a raced run, whose script cannot
 /// change.
 pub fn is_current(key: &CellKey, hash: Option<&str>) -> bool {
-    let Some(cell) = cell_of(key) else { return true };
-    let mut hashes = SCRIPT_HASHES.lock();
-    hash.is_some() && hashes.entry(key.clone()).or_insert_with(|| script_hash(&cell)).as_deref() == hash
+    cell_of(key).is_none() || (hash.is_some() && current_hash(key).as_deref() == hash)
+}
+
+/// The hash of the cell's current script.
+pub fn current_hash(key: &CellKey) -> Option<String> {
+    let cell = cell_of(key)?;
+    SCRIPT_HASHES.lock().entry(key.clone()).or_insert_with(|| script_hash(&cell)).clone()
 }
 
 /// Whether `hash` matches the current script of a user-supplied lock's matrix cell. Unlike [`is_current`], this is not

@@ -240,7 +240,7 @@ async fn run_race_lane(lab: &Lab, trial: &MatrixTrial, cancel: &CancellationToke
 }
 
 /// Formats `coverage` for the database, in the same kebab-case as in JSON.
-fn stored_name(coverage: Coverage) -> String {
+pub(crate) fn stored_name(coverage: Coverage) -> String {
     coverage.name().replace(' ', "-")
 }
 

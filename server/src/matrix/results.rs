@@ -1,5 +1,4 @@
-//! What one learner has in the matrix: guesses, results and unfinished runs. Runs of the lesson fill their cells, and
-//! results of earlier releases get their outcome from their logs.
+//! What one learner has in the matrix: guesses, results and unfinished runs. Runs of the lesson fill their cells.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -8,12 +7,12 @@ use app::matrix::{CellResult, Guess, PendingRun, Score};
 use course::lesson::scripts;
 use domain::capability::MissingCapabilities;
 use domain::event::RunKind;
+use domain::judge;
 use domain::matrix::Figures;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
 use engine::run::export::judged;
-use serde_json::json;
 
 use super::outdated;
 use super::queue::{MatrixQueue, parse_coverage};
@@ -49,15 +48,11 @@ impl LearnerResults {
         let pending = queue.pending_runs(learner);
         let guesses = control.guesses(learner).await?.into_iter().collect();
         let mut measured = BTreeMap::new();
-        for (key, mut result) in control.lesson_runs(learner).await?.into_iter().filter_map(lesson_result) {
-            add_outcome(archive, &mut result).await;
-            measured.insert(key, result);
+        for run in control.lesson_runs(learner).await? {
+            measured.extend(lesson_result(archive, run).await);
         }
         for (key, row) in control.measured(learner).await? {
-            let mut result = parse_result(lab, &key, row)?;
-            if let Some(run) = add_outcome(archive, &mut result).await {
-                control.save_figures(learner, &run, &json!(result.figures)).await?;
-            }
+            let result = parse_result(lab, &key, row)?;
             measured.insert(key, result);
         }
         Ok(LearnerResults { guesses, measured, pending, missing_capabilities: lab.missing_capabilities() })
@@ -69,9 +64,15 @@ impl LearnerResults {
     }
 }
 
-fn lesson_result(run: LessonRun) -> Option<(CellKey, CellResult)> {
+async fn lesson_result(archive: &RunArchive, run: LessonRun) -> Option<(CellKey, CellResult)> {
     let key = LESSON_CELLS.get(&run.tag)?;
-    let figures = Figures::of(&serde_json::from_value(run.verdict).ok()?);
+    let verdict = if run.judge < judge::VERSION {
+        judged(&archive.log(&run.id).await.ok()?.after(0))
+    } else {
+        serde_json::from_value(run.verdict).ok()?
+    };
+
+    let figures = Figures::of(&verdict);
     let coverage = figures.coverage(key.guard.is_some());
     let result = CellResult { coverage, why: None, figures: Some(figures), run: Some(run.id), outdated: false };
     coverage.is_conclusive().then(|| (key.clone(), result))
@@ -91,13 +92,4 @@ fn parse_result(lab: &Lab, key: &CellKey, row: MeasuredRow) -> Result<CellResult
         run: row.run,
         outdated: !is_current,
     })
-}
-
-/// Judges the log of a result that was stored without an outcome. Returns the run's id if that gave it one.
-async fn add_outcome(archive: &RunArchive, result: &mut CellResult) -> Option<String> {
-    let figures = result.figures.as_mut().filter(|figures| figures.summary.is_none())?;
-    let run = result.run.as_ref().filter(|_| result.coverage.is_conclusive())?;
-    let log = archive.log(run).await.inspect_err(|error| tracing::warn!(%error, run, "cannot judge a matrix cell"));
-    figures.summary = Some(judged(&log.ok()?.after(0)).summary()?);
-    Some(run.clone())
 }

@@ -1,7 +1,6 @@
 //! The lesson's last page: the learner's answers about their own job, and the recommendation for them.
 
 use app::lesson::job::JobPage;
-use app::lesson::pages::decision::WrittenDecision;
 use app::lesson::pages::guide::{self, Guide};
 use course::lesson::advice::JobProfile;
 
@@ -30,10 +29,5 @@ impl Tutor {
 
     pub async fn describe_job(&self, learner: &str, job: JobProfile) -> Result<(), TutorError> {
         Ok(self.store(learner, JOB_KEY, &job).await?)
-    }
-
-    pub async fn decide(&self, learner: &str, decision: &WrittenDecision) -> Result<(), TutorError> {
-        decision.check().map_err(|error| TutorError::Bad(error.to_string()))?;
-        Ok(self.store(learner, DECISION_KEY, decision).await?)
     }
 }

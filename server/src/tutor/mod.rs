@@ -29,7 +29,7 @@ pub(crate) mod playback;
 pub mod progress;
 pub mod puzzle;
 mod run_queue;
-pub(crate) mod scenes;
+mod scenes;
 pub mod service;
 mod tasks;
 pub mod times;

@@ -7,7 +7,7 @@ use app::lesson::pages::StepText;
 use app::stage::run_status::RunStatus;
 use course::lesson::learner_test::LearnerTest;
 use course::lesson::scene::ExpectedEnding;
-use course::lesson::{Check, Evaluation, LessonStep, Proof, RunRecord, Scene, legacy, scripts};
+use course::lesson::{Check, Evaluation, LessonStep, Proof, RunRecord, Scene, scripts};
 use domain::event::Blame;
 use domain::setup::Setup;
 use engine::clock;
@@ -184,11 +184,11 @@ impl Playback {
         self.runs.iter().map(|run| run.film.clone()).collect()
     }
 
-    /// Empty if the learner watches one of several runs by itself, or a retired run.
+    /// Empty if the learner watches one of several runs by itself.
     fn sync_points(&self) -> Vec<SyncPoint> {
         let shows_all_runs = self.scene.picture.has_switches()
             || self.text.scene(self.scene.id).is_some_and(|scene| scene.runs.len() == self.runs.len());
-        if !shows_all_runs || self.runs.iter().any(|run| legacy::is_retired_run(run.record.script())) {
+        if !shows_all_runs {
             return Vec::new();
         }
         match self.learner_test {
@@ -206,7 +206,7 @@ impl Playback {
                 match runs {
                     // Each of these runs has only some of the sync points.
                     _ if self.scene.picture.has_switches() => animation,
-                    // The run of an earlier release may have had another script, which the sync points do not describe.
+                    // The sync points do not describe a stored run that has missed one of them.
                     [run] if run.status == RunStatus::Ended && animation.steps.len() < sync_points.len() => {
                         Animation::of(run.film.clone())
                     }
@@ -245,14 +245,14 @@ mod tests {
 
     #[test]
     fn a_failed_run_does_not_reveal_the_answer_to_an_open_question() {
-        let step = course::lesson::step(4).unwrap();
-        let setup = scripts::find("lost-reply").unwrap().setup;
+        let step = course::lesson::step(6).unwrap();
+        let setup = scripts::find("quorum-of-three").unwrap().setup;
         for status in [RunStatus::Ended, RunStatus::Failed("too slow".to_owned())] {
             let mut run = Recording::before(&setup, status);
             run.film.frames.resize(5, run.film.frames[0].clone());
             let text = text(step).unwrap();
             let playback =
-                Playback { step, text, scene: *step.scene("reply").unwrap(), learner_test: None, runs: vec![run] };
+                Playback { step, text, scene: *step.scene("node").unwrap(), learner_test: None, runs: vec![run] };
             let (animation, status) = playback.visible(true);
             assert!(matches!(status, RunStatus::Failed(_)));
             assert_eq!(animation.steps.len(), 1);

@@ -8,7 +8,8 @@ use app::lesson::scenes::data::StoredResult;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
 use course::lesson::advice::JobProfile;
-use course::lesson::{Check, STEPS, finale, legacy};
+use course::lesson::{Check, STEPS, finale};
+use domain::format;
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -17,21 +18,22 @@ use crate::control::Control;
 use crate::control::homework_file::{MAX_SUBMISSIONS, SavedExercise, SavedHomework};
 use crate::control::lesson::{AnswerRow, ProofRow};
 
-/// The version of the file format.
-const VERSION: u32 = 1;
-
 /// The storage key of the learner's answers about their own job, on the lesson's last page.
 pub(super) const JOB_KEY: &str = "lesson/job";
-/// The storage key of what the learner wrote on that page in earlier releases.
+/// The storage key of the decision in free text that this page shows.
 pub(super) const DECISION_KEY: &str = "lesson/decision";
 /// The maximum length of each text field in an imported result, in bytes.
 const MAX_RESULT_BYTES: usize = 100;
+/// The maximum length of each field of an imported decision, in bytes.
+const MAX_DECISION_BYTES: usize = 1000;
+/// The maximum number of entries in each list of a file. Each costs a statement in the database.
+const MAX_ENTRIES: usize = 500;
 
 /// The learner's results in one lesson step, keyed by scenario name.
-pub(super) type Results = BTreeMap<String, StoredResult>;
+pub(crate) type Results = BTreeMap<String, StoredResult>;
 
 /// The storage key of the learner's run results in one lesson step.
-pub(super) fn results_key(step: u8) -> String {
+pub(crate) fn results_key(step: u8) -> String {
     format!("lesson/{step}/results")
 }
 
@@ -41,16 +43,16 @@ pub(super) fn results_key(step: u8) -> String {
 pub struct ProgressFile {
     version: u32,
     answers: Vec<AnswerRow>,
-    proofs: Vec<ProofRow>,
+    pub(crate) proofs: Vec<ProofRow>,
     /// The learner's run results, keyed by lesson step number.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    results: BTreeMap<u8, Results>,
+    pub(crate) results: BTreeMap<u8, Results>,
     #[serde(default, skip_serializing_if = "WrittenDecision::is_empty")]
     decision: WrittenDecision,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     job: Option<JobProfile>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    homework: SavedHomework,
+    pub(crate) homework: SavedHomework,
 }
 
 /// Why a file cannot be imported.
@@ -71,6 +73,12 @@ pub async fn lesson_progress(control: &Control, learner: &str) -> Result<LessonP
 
 impl ProgressFile {
     pub async fn of(control: &Control, learner: &str) -> Result<ProgressFile, LabError> {
+        let lesson = ProgressFile::of_lesson(control, learner).await?;
+        Ok(ProgressFile { homework: control.export_homework(learner).await?, ..lesson })
+    }
+
+    /// The progress without the homework.
+    pub(crate) async fn of_lesson(control: &Control, learner: &str) -> Result<ProgressFile, LabError> {
         let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
         let mut results: BTreeMap<u8, Results> = BTreeMap::new();
         for step in STEPS {
@@ -79,11 +87,11 @@ impl ProgressFile {
         results.retain(|_, results| !results.is_empty());
         let decision = control.lesson_value(learner, DECISION_KEY).await?;
         let job = control.lesson_value(learner, JOB_KEY).await?;
-        let homework = control.export_homework(learner).await?;
-        Ok(ProgressFile { version: VERSION, answers, proofs, results, decision, job, homework })
+        let homework = SavedHomework::new();
+        Ok(ProgressFile { version: format::VERSION, answers, proofs, results, decision, job, homework })
     }
 
-    /// Parses and validates a progress file. Rejects questions, tasks and runs that the lesson does not have.
+    /// Parses and validates a progress file. It may have answers, proofs and results that no page asks for.
     pub fn read(bytes: &[u8]) -> Result<ProgressFile, InvalidFile> {
         #[derive(Deserialize)]
         struct VersionHeader {
@@ -93,22 +101,26 @@ impl ProgressFile {
         let invalid =
             |why| InvalidFile(format!("This is not a progress file, because {why}. Export your progress again."));
         let VersionHeader { version } = engine::text::from_json(bytes).map_err(invalid)?;
-        if version != VERSION {
-            return Err(InvalidFile(format!(
-                "This file has version {version}, and only version {VERSION} can be imported."
-            )));
-        }
-        let file: ProgressFile = engine::text::from_json(bytes).map_err(invalid)?;
+        format::check(version).map_err(|newer| InvalidFile(format!("Nothing was imported, because {newer}.")))?;
+
+        let mut file: ProgressFile = engine::text::from_json(bytes).map_err(invalid)?;
         file.check()?;
-        Ok(file)
+
+        if version < format::VERSION {
+            crate::upgrade::progress(&mut file);
+        }
+        Ok(ProgressFile { version: format::VERSION, ..file })
     }
 
     fn check(&self) -> Result<(), InvalidFile> {
-        check_unique("answer to question", self.answers.iter().map(|row| &row.question))?;
-        check_unique("proof of task", self.proofs.iter().map(|row| &row.mark))?;
+        check_ids("answer to question", self.answers.iter().map(|row| &row.question))?;
+        check_ids("proof of task", self.proofs.iter().map(|row| &row.mark))?;
+        check_ids("field of the decision", self.decision.0.keys())?;
         self.answers.iter().try_for_each(check_answer)?;
         self.results.iter().try_for_each(|(step, results)| check_results(*step, results))?;
-        self.decision.check().map_err(|error| InvalidFile(error.to_string()))?;
+        if self.decision.0.values().any(|text| text.len() > MAX_DECISION_BYTES || text.contains('\0')) {
+            return Err(InvalidFile("The decision is damaged. Export the progress again.".to_owned()));
+        }
         self.homework.iter().try_for_each(|(slug, saved)| check_homework(slug, saved))?;
         self.proofs.iter().try_for_each(check_proof)
     }
@@ -122,13 +134,21 @@ impl ProgressFile {
     }
 }
 
-/// Each row costs a statement in the database. Without repeats, a file has no more rows than the lesson has ids.
-fn check_unique<'a>(what: &str, mut ids: impl Iterator<Item = &'a String>) -> Result<(), InvalidFile> {
+fn check_ids<'a>(what: &str, ids: impl Iterator<Item = &'a String>) -> Result<(), InvalidFile> {
     let mut seen = BTreeSet::new();
-    match ids.find(|id| !seen.insert(*id)) {
-        Some(id) => Err(InvalidFile(format!("The file has more than one {what} {id:?}. Export the progress again."))),
-        None => Ok(()),
+    for id in ids {
+        let problem = if !is_short_text(id) {
+            format!("a damaged {what}")
+        } else if seen.len() == MAX_ENTRIES {
+            format!("more than {MAX_ENTRIES} entries in one list")
+        } else if !seen.insert(id) {
+            format!("more than one {what} {id:?}")
+        } else {
+            continue;
+        };
+        return Err(InvalidFile(format!("The file has {problem}. Export the progress again.")));
     }
+    Ok(())
 }
 
 fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
@@ -140,8 +160,7 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     });
     let is_possible = match lesson_question {
         Some(lesson_question) => lesson_question.accepts(&answer.split(',').collect::<Vec<_>>()),
-        None if legacy::is_retired_question(question) => is_short_text(answer),
-        None => return Err(InvalidFile(format!("The lesson has no question {question:?}."))),
+        None => is_short_text(answer),
     };
     if !is_possible {
         return Err(InvalidFile(format!("{answer:?} is not a possible answer to question {question:?}.")));
@@ -152,21 +171,19 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     }
 }
 
-pub(super) fn is_short_text(text: &str) -> bool {
+fn is_short_text(text: &str) -> bool {
     text.len() <= MAX_RESULT_BYTES && !text.contains('\0')
 }
 
 fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
     let ProofRow { mark, run, event, proved_at } = row;
-    let needs_run = needs_run_as_proof(mark)
-        .ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
     let has_valid_run_id = run.is_empty() || is_run_id(run);
     if *event < 0 || !has_valid_run_id {
         return Err(InvalidFile(format!(
             "The proof of task {mark:?} has an invalid run id ({run:?}) or event number ({event})."
         )));
     }
-    if needs_run && (run.is_empty() || *event == 0) {
+    if needs_run_as_proof(mark) && (run.is_empty() || *event == 0) {
         return Err(InvalidFile(format!(
             "Task {mark:?} needs a run as proof, but the run id or event number is missing from the file."
         )));
@@ -178,10 +195,12 @@ fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
 }
 
 fn check_results(step: u8, results: &Results) -> Result<(), InvalidFile> {
+    if course::lesson::step(step).is_none() {
+        return Err(InvalidFile(format!("The lesson has no step {step}.")));
+    }
+    check_ids("result of scenario", results.keys())?;
+
     for (script, StoredResult { run, result }) in results {
-        if Lesson::step(step).and_then(|text| text.scene_of(script)).is_none() {
-            return Err(InvalidFile(format!("Step {step} of the lesson has no scenario named {script:?}.")));
-        }
         if !is_run_id(run) || !is_short_text(&result.words) || !is_short_text(&result.note) {
             return Err(InvalidFile(format!(
                 "The result of scenario {script:?} is damaged. Export the progress again."
@@ -229,16 +248,14 @@ fn is_plausible_time(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
 
-/// Returns whether only a run can prove the subgoal that `name` refers to, or `None` if the name is unknown. The name
-/// has the form `<lesson step>/<task>/<subgoal>`.
-fn needs_run_as_proof(name: &str) -> Option<bool> {
-    if legacy::is_retired_mark(name) || finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
-        return Some(true);
+/// Whether only a run can prove the subgoal `name`, which has the form `<lesson step>/<task>/<subgoal>`.
+fn needs_run_as_proof(name: &str) -> bool {
+    if finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
+        return true;
     }
-    let (step, rest) = split_step(name)?;
-    let (task, mark) = rest.split_once('/')?;
-    let task = course::lesson::step(step)?.task(task)?;
-    task.marks.contains(&mark).then_some(!matches!(task.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::Quiz(_)))
+
+    let task = split_step(name).and_then(|(step, rest)| course::lesson::step(step)?.task(rest.split_once('/')?.0));
+    task.is_some_and(|task| matches!(task.check, Check::Scenes | Check::LearnerTest(_) | Check::Puzzle(_)))
 }
 
 #[cfg(test)]
@@ -248,7 +265,7 @@ mod tests {
     fn file(question: &str, mark: &str) -> ProgressFile {
         let answer = AnswerRow { question: question.into(), answer: "two".into(), late: false, said_at: Utc::now() };
         let proof = ProofRow { mark: mark.into(), run: "0".repeat(32), event: 7, proved_at: Utc::now() };
-        ProgressFile { version: VERSION, answers: vec![answer], proofs: vec![proof], ..ProgressFile::default() }
+        ProgressFile { version: format::VERSION, answers: vec![answer], proofs: vec![proof], ..ProgressFile::default() }
     }
 
     fn read(file: &ProgressFile) -> Result<ProgressFile, InvalidFile> {
@@ -256,43 +273,41 @@ mod tests {
     }
 
     #[test]
-    fn a_file_with_unknown_questions_or_marks_is_refused() {
-        let good = file("1/p1", "1/a/done");
-        assert_eq!(read(&good), Ok(good.clone()));
-        for (question, mark, says) in [
-            ("1/p9", "1/a/done", "no question \"1/p9\""),
-            ("8/quiz-11", "1/a/done", "no question"),
-            ("8/quiz-10", "fix/paid/lost-reply", "no task"),
-            ("01/p1", "1/a/done", "no question"),
-            ("2/p1", "1/a/done", "not a possible answer to question"),
-            ("1/p1", "1/z/done", "no task goal with the id \"1/z/done\""),
-            ("1/p1", "1/a/other", "no task"),
-            ("1/p1", "+1/a/done", "no task"),
+    fn entries_that_no_page_asks_for_are_kept_within_limits() {
+        let unknown = file("1/p9", "1/z/done");
+        assert_eq!(read(&unknown), Ok(unknown.clone()));
+
+        let mut long = unknown.clone();
+        long.proofs.extend((0..MAX_ENTRIES).map(|n| ProofRow { mark: n.to_string(), ..unknown.proofs[0].clone() }));
+        for (file, says) in [
+            (long, "more than 500 entries"),
+            (file("1/\0", "1/b/done"), "a damaged answer"),
+            (file("1/p1", &"x".repeat(101)), "a damaged proof"),
+            (file("2/p3", "1/b/done"), "not a possible answer to question"),
         ] {
-            let error = read(&file(question, mark)).unwrap_err().to_string();
-            assert!(error.contains(says), "{question}, {mark}: {error}");
+            let error = read(&file).unwrap_err().to_string();
+            assert!(error.contains(says), "{says}: {error}");
         }
     }
 
     #[test]
     fn a_file_with_repeated_rows_is_refused() {
-        let mut answers = file("1/p1", "1/a/done");
+        let mut answers = file("1/p1", "1/b/done");
         let mut proofs = answers.clone();
         answers.answers.extend_from_within(..);
         proofs.proofs.extend_from_within(..);
         assert!(read(&answers).unwrap_err().0.contains("more than one answer to question \"1/p1\""));
-        assert!(read(&proofs).unwrap_err().0.contains("more than one proof of task \"1/a/done\""));
+        assert!(read(&proofs).unwrap_err().0.contains("more than one proof of task \"1/b/done\""));
     }
 
     #[test]
     fn an_invalid_file_is_refused_with_the_reason() {
-        let other = ProgressFile { version: 2, ..file("1/p1", "1/a/done") };
-        assert!(read(&other).unwrap_err().to_string().contains("version 2"));
         let error = |text: &str| ProgressFile::read(text.as_bytes()).unwrap_err().to_string();
         assert!(error(r#"{"version":1,"ans"#).contains("cut off"));
+        assert!(error(r#"{"version":99,"chapters":[]}"#).contains("format version 99"));
         assert!(error("a picture").contains("not a progress file"));
         assert!(error(r#"{"version":1,"answers":[]}"#).contains("proofs"));
-        let mut nameless = file("1/p1", "1/a/done");
+        let mut nameless = file("1/p1", "1/b/done");
         nameless.proofs[0].run.clear();
         assert!(read(&nameless).unwrap_err().to_string().contains("needs a run as proof"));
     }

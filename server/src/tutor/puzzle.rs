@@ -87,7 +87,7 @@ impl Tutor {
     async fn prove_puzzle(&self, learner: &str, puzzle: &Puzzle, record: &RunRecord) -> Result<(), TutorError> {
         let Some((step, task)) = puzzle.task() else { return Ok(()) };
         // Without a selection, the page would move on to the first scene that is not done.
-        self.select(learner, step, task.tab()).await?;
+        self.select(learner, step, task.tab).await?;
         let proved = task.marks.iter().map(|mark| Proof { mark, event: record.seq, run: Some(record.run.clone()) });
         let evaluation = Evaluation { proved: proved.collect(), hint: None };
         Ok(self.store_proofs(learner, step, task.id, &evaluation).await?)

@@ -7,7 +7,7 @@
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::stage::run_status::RunStatus;
 use course::lesson::learner_test::LearnerTest;
-use course::lesson::{LessonStep, Scene, legacy, scripts};
+use course::lesson::{LessonStep, scripts};
 use domain::event::RunKind;
 use engine::error::LabError;
 use engine::run::log::new_run_id;
@@ -28,14 +28,13 @@ use crate::live::SessionLabel;
 struct SceneSelection {
     scene: String,
     /// The runs that the learner opened last. The page shows them only if they belong to the selected `scene`.
-    #[serde(rename = "take", default)]
     opened: Option<SceneRuns>,
 }
 
 /// The runs that the learner has opened in a scene.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct SceneRuns {
-    pub scene: String,
+struct SceneRuns {
+    scene: String,
     /// Never empty, except that a test without runs shows its form.
     runs: Vec<SceneRun>,
     state: SceneRunsState,
@@ -46,17 +45,15 @@ enum SceneRunsState {
     /// The scene stops at its question.
     BeforeQuestion,
     /// The runs play to their end, because no question holds them back.
-    #[serde(alias = "Solution")]
     Free,
     /// The runs are stored results.
     Replay,
 }
 
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct SceneRun {
-    pub id: String,
-    #[serde(rename = "stage")]
-    pub script: String,
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct SceneRun {
+    id: String,
+    script: String,
 }
 
 impl SceneRun {
@@ -78,17 +75,13 @@ impl Tutor {
             text.scene(&selection.scene).or_else(|| required_scenes().find(|scene| !learner_state.is_complete(scene)));
         let scene = scene.or(required_scenes().next_back()).ok_or(TutorError::NoStep)?;
         learner_state.scene.clone_from(&scene.id);
-        let mut opened = selection.opened.filter(|opened| opened.scene == scene.id);
         if let Some(activity) = &scene.activity {
-            // A puzzle can have the result of an earlier release.
-            opened = opened.filter(|opened| opened.runs.iter().any(|run| learner_state.result_of(&run.id).is_some()));
-            if opened.is_none() {
-                return self.with_activity(learner, step, activity, learner_state).await;
-            }
+            return self.with_activity(learner, step, activity, learner_state).await;
         }
         if scene.picture == PictureKind::Test {
             learner_state.test = Some(learner_test::form(&self.learner_test(learner).await?));
         }
+        let opened = selection.opened.filter(|opened| opened.scene == scene.id);
         let opened = opened.or_else(|| stored_runs(scene, &learner_state));
         let Some(opened) = opened.filter(|opened| !opened.runs.is_empty()) else {
             let opening = self.playback_before_start(learner, step, scene).await?;
@@ -102,7 +95,7 @@ impl Tutor {
         let opened = if are_results_stored { SceneRuns { state: SceneRunsState::Replay, ..opened } } else { opened };
         let playback = self.playback(learner, step, &opened).await?;
         if opened.state == SceneRunsState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
-            // An earlier release may have judged these runs by other rules.
+            // The page shows what the log says, even if the stored result says less.
             for (run, result) in opened.runs.iter().zip(playback.results()) {
                 learner_state.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
@@ -128,8 +121,7 @@ impl Tutor {
             .scene(scene)
             .ok_or_else(|| bad_request("This lesson step has no such scene. Choose one of its tabs."))?;
         let opened = self.selection(learner, step).await?.opened;
-        let opened =
-            opened.filter(|opened| opened.state != SceneRunsState::Replay && step.scene(&opened.scene).is_some());
+        let opened = opened.filter(|opened| opened.state != SceneRunsState::Replay);
         Ok(self.store(learner, &selection_key(step), &SceneSelection { scene: scene.to_owned(), opened }).await?)
     }
 
@@ -143,7 +135,7 @@ impl Tutor {
 
         let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
         let names = if scene.picture.has_switches() {
-            scene.setting_of(legacy::current_run_name(script)).iter().map(|run| run.script.clone()).collect()
+            scene.setting_of(script).iter().map(|run| run.script.clone()).collect()
         } else {
             self.initial_scripts(learner, scene).await?
         };
@@ -156,14 +148,8 @@ impl Tutor {
         self.select_runs(learner, step, SceneRuns { scene: scene.id.clone(), runs, state }).await
     }
 
-    /// Waits until a run has ended. Returns `false` if it could not start.
-    pub async fn played(&self, run: &str) -> bool {
-        self.0.run_queue.played(run).await;
-        self.0.archive.log(run).await.is_ok()
-    }
-
-    /// Puts a run of each scenario into the queue. `place` is the step's number, or the name of another page.
-    pub(crate) async fn start(
+    /// Puts a run of each scenario into the queue. `place` is the step's number.
+    async fn start(
         &self,
         learner: &str,
         place: &str,
@@ -257,7 +243,7 @@ impl Tutor {
     }
 
     /// Reads a run from the queue, its live session or the archive. `is_new` is false for a stored result.
-    pub(crate) async fn recording(
+    async fn recording(
         &self,
         learner: &str,
         run: &SceneRun,
@@ -294,8 +280,7 @@ impl Tutor {
         opened: &SceneRuns,
     ) -> Result<Playback, TutorError> {
         let text = text(step)?;
-        // A puzzle has no rules for playing back the result of an earlier release.
-        let scene = step.scene(&opened.scene).copied().unwrap_or(Scene::new("", &[]));
+        let scene = *step.scene(&opened.scene).ok_or(TutorError::NoRun)?;
         let is_new = opened.state != SceneRunsState::Replay;
         let mut playback = Playback { step, text, scene, learner_test: None, runs: Vec::new() };
         for run in &opened.runs {
@@ -342,26 +327,8 @@ impl Tutor {
         })
     }
 
-    pub(crate) async fn selected_scene(&self, learner: &str, step: &LessonStep) -> Result<String, LabError> {
-        Ok(self.selection(learner, step).await?.scene)
-    }
-
     async fn selection(&self, learner: &str, step: &LessonStep) -> Result<SceneSelection, LabError> {
-        let mut selection: SceneSelection = self.stored(learner, &selection_key(step)).await?;
-        // A retired run can only be watched as a stored result.
-        selection.opened.take_if(|opened| {
-            opened.state != SceneRunsState::Replay && opened.runs.iter().any(|run| legacy::is_retired_run(&run.script))
-        });
-        // A scene may have gained a run since an earlier release opened it.
-        selection.opened.take_if(|opened| opened.state != SceneRunsState::Replay && is_missing_a_run(step, opened));
-        // An earlier release may have stopped for a question that the scene no longer has.
-        if let Some(opened) = &mut selection.opened
-            && opened.state == SceneRunsState::BeforeQuestion
-            && step.scene(&opened.scene).is_some_and(|scene| scene.stop.is_none())
-        {
-            opened.state = SceneRunsState::Free;
-        }
-        Ok(selection)
+        self.stored(learner, &selection_key(step)).await
     }
 
     async fn select_runs(&self, learner: &str, step: &LessonStep, opened: SceneRuns) -> Result<(), TutorError> {
@@ -371,12 +338,7 @@ impl Tutor {
     }
 
     /// Returns the selected runs. Fails unless the first is `id`, for example if another tab has started a new one.
-    pub(crate) async fn selected_runs(
-        &self,
-        learner: &str,
-        step: &LessonStep,
-        id: &str,
-    ) -> Result<SceneRuns, TutorError> {
+    async fn selected_runs(&self, learner: &str, step: &LessonStep, id: &str) -> Result<SceneRuns, TutorError> {
         let opened = self
             .selection(learner, step)
             .await?
@@ -385,11 +347,6 @@ impl Tutor {
         opened
             .ok_or_else(|| bad_request("You have opened a newer run, perhaps in another tab. Continue with that run."))
     }
-}
-
-fn is_missing_a_run(step: &LessonStep, opened: &SceneRuns) -> bool {
-    let scene = text(step).ok().and_then(|text| text.scene(&opened.scene));
-    scene.is_some_and(|scene| !scene.picture.has_switches() && opened.runs.len() < scene.runs.len())
 }
 
 /// The stored runs of a scene that the learner has completed.
@@ -404,20 +361,4 @@ fn stored_runs(scene: &SceneData, learner_state: &LearnerState) -> Option<SceneR
 
 fn selection_key(step: &LessonStep) -> String {
     format!("{LESSON}/{}/selection", step.number)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn runs_opened_by_an_earlier_release_are_detected_if_the_scene_has_gained_a_run() {
-        let opened = |scene: &str, runs| SceneRuns {
-            scene: scene.to_owned(),
-            runs: vec![SceneRun::default(); runs],
-            state: SceneRunsState::Free,
-        };
-        let all = [opened("calm", 4), opened("calm", 5), opened("partition", 1)];
-        assert_eq!(all.map(|opened| is_missing_a_run(course::lesson::step(6).unwrap(), &opened)), [true, false, false]);
-    }
 }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, StepText};
-use app::lesson::scenes::data::{Activity, EditorRun, LearnerState, RouteStop, SceneData, ScenePage, SceneRunData};
+use app::lesson::scenes::data::{Activity, EditorRun, LearnerState, RouteStop, SceneData, ScenePage};
 use chrono::Utc;
-use course::lesson::{Check, LessonStep, legacy};
+use course::lesson::{Check, LessonStep};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::ActionError;
@@ -139,7 +139,7 @@ impl Tutor {
     /// Loads the learner's answers, results and completed tasks for one lesson step.
     pub(super) async fn step_progress(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, TutorError> {
         let lesson_progress = self.lesson_progress(learner).await?;
-        let results = self.results(learner, step).await?;
+        let results: progress::Results = self.stored(learner, &progress::results_key(step.number)).await?;
         let prefix = format!("{}/", step.number);
         let answers = lesson_progress.answers.iter();
         let answers = answers.filter_map(|(id, answer)| Some((id.strip_prefix(&prefix)?.to_owned(), answer.clone())));
@@ -155,19 +155,6 @@ impl Tutor {
             done: done.collect(),
             ..LearnerState::default()
         })
-    }
-
-    /// The results of a step, with those that its scenes have brought along from other steps.
-    async fn results(&self, learner: &str, step: &LessonStep) -> Result<progress::Results, TutorError> {
-        let text = text(step)?;
-        let mut results = progress::Results::new();
-        for moved in legacy::MOVED_SCENES.iter().filter(|moved| moved.to.0 == step.number) {
-            let former_results: progress::Results = self.stored(learner, &progress::results_key(moved.from.0)).await?;
-            let is_moved = |script: &str| text.scene_of(script).is_some_and(|scene| scene.id == moved.to.1);
-            results.extend(former_results.into_iter().filter(|(script, _)| is_moved(script)));
-        }
-        results.extend(self.stored::<progress::Results>(learner, &progress::results_key(step.number)).await?);
-        Ok(results)
     }
 
     /// Loads the learner's proofs of completed tasks, and checks which of the runs that they cite still exist.
@@ -195,9 +182,6 @@ impl Tutor {
     pub async fn answer(&self, learner: &str, step: &LessonStep, id: &str, values: &[&str]) -> Result<(), TutorError> {
         let text = text(step)?;
         let answer = values.join(",");
-        if legacy::is_retired_question(&format!("{}/{id}", step.number)) && progress::is_short_text(&answer) {
-            return self.save_answer(learner, step, id, answer, false).await;
-        }
         let question = text.questions().find(|question| question.id == id);
         let question = question.ok_or_else(|| {
             bad_request("The server does not know this question. The page may be outdated, so reload it.")
@@ -265,29 +249,27 @@ impl Tutor {
     }
 }
 
-/// A scene is complete if each of its runs has a result, and it has nothing left to prove for finishing the step.
-/// A scene with goals needs only those.
+/// A scene is complete once all its marks are proved. One without goals is also complete if each of its runs has a
+/// result, and it has nothing left to prove for finishing the step.
 fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, results: &progress::Results) -> bool {
     let Some(rules) = step.scene(&scene.id) else {
         return step.task_of_tab(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
     };
-    if !rules.goals.is_empty() {
-        let mut moved = legacy::MOVED_SCENES.iter().filter(|moved| moved.to == (step.number, rules.id));
-        return has_all_marks(progress, (step.number, rules.id))
-            || moved.any(|moved| has_all_marks(progress, moved.from));
+
+    let has_proof = |(task, mark)| progress.proof(step.number, task, mark).is_some();
+    if rules.marks().next().is_some() && rules.marks().all(has_proof) {
+        return true;
     }
+    if !rules.goals.is_empty() {
+        return false;
+    }
+
     let is_proved = rules.marks().filter(|(task, _)| step.required.contains(task)).all(|(task, mark)| {
         // The learner's test has results even if it has caught nothing.
         let is_test = step.task(task).is_some_and(|task| matches!(task.check, Check::LearnerTest(_)));
-        progress.proof(step.number, task, mark).is_some() || (progress.is_step_done(step) && !is_test)
+        has_proof((task, mark)) || (progress.is_step_done(step) && !is_test)
     });
-    let has_result = |run: &SceneRunData| results.keys().any(|script| legacy::current_run_name(script) == run.script);
-    is_proved && scene.runs.iter().all(has_result)
-}
-
-fn has_all_marks(progress: &LessonProgress, (step, scene): (u8, &str)) -> bool {
-    let rules = course::lesson::step(step).and_then(|step| step.scene(scene));
-    rules.is_some_and(|rules| rules.marks().all(|(task, mark)| progress.proof(step, task, mark).is_some()))
+    is_proved && scene.runs.iter().all(|run| results.contains_key(&run.script))
 }
 
 impl TutorState {

@@ -90,5 +90,5 @@ impl Tutor {
 pub(super) fn hints(text: &StepText, task: &str, evaluation: &Evaluation) -> Option<Hints> {
     let key = evaluation.hint?;
     let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();
-    Some(Hints { texts, is_too_late: false })
+    Some(Hints { texts })
 }

@@ -2,7 +2,6 @@
 //! tests the guide at the end of the lesson.
 
 use app::lesson::pages::Lesson;
-use app::lesson::pages::decision::MAX_CHARS;
 use serde_json::{Value, json};
 
 use crate::common::served::Served;
@@ -137,7 +136,7 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_whole() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 8).await;
-    let text = "word ".repeat(MAX_CHARS / 5);
+    let text = "word ".repeat(40);
     let decision = json!({ "job": "</dd><b>mail", "cost": text, "lock": text, "check": text, "open": text });
     let progress = json!({ "version": 1, "answers": [], "proofs": [], "decision": decision });
     assert_eq!(one.fetched("/api/lesson/progress", "POST", &progress.to_string()).await, Value::Null);
@@ -209,28 +208,6 @@ async fn back_and_forward_go_from_scene_to_scene() {
     one.client.forward().await.unwrap();
     one.wait_for_phase("predict").await;
     assert_eq!(one.script("return location.search").await, "?scene=orders");
-    one.close().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn the_address_of_a_repeat_leads_a_browser_to_its_main_scene() {
-    let lab = Served::start();
-    let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
-    one.client.goto(&format!("{}/lesson/6?scene=earlier", lab.url)).await.unwrap();
-    one.wait_for(".scene-tabs:not(:has([value=earlier])) [value=race][aria-current=true]").await;
-    let program = crate::common::learner::Learner::new(&lab);
-    program.page("/lesson/6?scene=earlier");
-    assert_eq!(program.json::<Value>("/api/lesson/steps/6")["scene"], "earlier");
-    for (old, new) in [
-        ("6?scene=partition", "8?scene=partition"),
-        ("6?scene=gone", "8?scene=partition"),
-        ("5?scene=renew", "5?scene=lease"),
-        ("5?scene=renew&route=short", "5?scene=crash&route=short"),
-    ] {
-        one.client.goto(&format!("{}/lesson/{old}", lab.url)).await.unwrap();
-        assert_eq!(one.script("return location.pathname + location.search").await, format!("/lesson/{new}"));
-    }
     one.close().await;
 }
 

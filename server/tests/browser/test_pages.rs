@@ -125,7 +125,7 @@ pub async fn measure(chrome: &Chrome, cell: &str) {
 
 async fn submit(chrome: &Chrome, exercise: &str, text: &str) {
     let script = "const [exercise, text, done] = arguments, body = new URLSearchParams({ text, do: 'grade' });
-        fetch(`/homework/${exercise}`, { method: 'POST', body, headers: { 'x-parts': '1' } })
+        fetch(`/homework/${exercise}`, { method: 'POST', body })
           .then(answer => done(answer.status), error => done(String(error)));";
     let status = chrome.client.execute_async(script, vec![json!(exercise), json!(text)]).await.expect(exercise);
     assert_eq!(status, json!(200), "{exercise}");

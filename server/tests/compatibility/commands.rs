@@ -1,4 +1,4 @@
-//! Tests that the first release's commands, options, environment variables and exit codes still work.
+//! Tests the commands, options, environment variables and exit codes that the manual shows.
 
 use std::fs;
 use std::net::TcpListener;
@@ -90,7 +90,7 @@ fn grade() {
     shell.write("right.lua", release::EXERCISE.model);
     shell.write("wrong.lua", "return redis.call('DEL', KEYS[1])");
     shell.check("grade release right.lua --json", 0, r#""result":"passed""#);
-    shell.check("grade 1 wrong.lua", 1, "[[step]]");
+    shell.check("grade release wrong.lua", 1, "[[step]]");
     shell.check("grade unknown right.lua", 2, "release");
 }
 

@@ -1,8 +1,6 @@
-//! Commands and routes of the first release (commit 0037a9c) still work. Users have them in scripts and bookmarks, so
-//! if one of these tests fails, correct the program and not the test. `stored.rs` tests the data of that release.
+//! What the manual offers keeps working. Users have it in scripts, so if one of these tests fails, correct the program
+//! and not the test. `data/stored.rs` tests stored data and the stable routes' answers.
 
 mod commands;
-mod fields;
 mod names;
 mod reports;
-mod routes;

@@ -21,7 +21,7 @@ fn are(all: impl IntoIterator<Item: Into<&'static str>>, expected: &str) {
 }
 
 #[test]
-fn public_names_are_those_of_earlier_releases() {
+fn public_names_never_change() {
     are(Switch::ALL, "lock at-least retry renew key");
     are(Milestone::ALL, "send work effect leave done");
     are(Store::ALL, "postgres redis other none");

@@ -3,18 +3,21 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::Arc;
 
+use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::LearnerState;
 use app::run::puzzle;
 use app::stage::run_status::RunStatus;
 use common::learner::{Learner, form};
 use common::served::{Served, serve};
 use common::{OwnArena, data_dir, until};
-use domain::event::Event;
-use domain::judge;
+use domain::event::{Event, Kind, ProcessState};
+use domain::{format, judge};
 use scenario::Scenario;
 use serde_json::Value;
 use server::control::Control;
+use server::upgrade;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 
 use crate::common;
@@ -38,6 +41,29 @@ fn events(export: &Value) -> Vec<Event> {
     serde_json::from_value(export["events"].clone()).unwrap()
 }
 
+/// The events of an old export, as today's lab reads them.
+fn upgraded_events(export: &Value) -> Vec<Event> {
+    let upgraded = upgrade::exported_run(export.to_string().as_bytes()).unwrap().events;
+    assert_eq!(upgraded.len(), events(export).len());
+    upgraded.into_iter().map(Arc::unwrap_or_clone).collect()
+}
+
+/// Checks that `new` has all that the progress file `old` has. The upgrade may have added to it.
+fn check_keeps(old: &Value, new: &Value) {
+    assert_eq!(new["version"], format::VERSION);
+    for (field, old) in old.as_object().unwrap().iter().filter(|(field, _)| *field != "version") {
+        assert!(contains(&new[field], old), "{field}: {old} is not in {}", new[field]);
+    }
+}
+
+fn contains(new: &Value, old: &Value) -> bool {
+    match (new, old) {
+        (Value::Object(_), Value::Object(old)) => old.iter().all(|(field, old)| contains(&new[field], old)),
+        (Value::Array(new), Value::Array(old)) => old.iter().all(|old| new.iter().any(|new| contains(new, old))),
+        _ => new == old,
+    }
+}
+
 /// Loads an old release's database into the installed version of Postgres, and starts a lab on it.
 async fn open(arena: &OwnArena, dump: &str) -> (Served, Control) {
     let mut postgres = arena.connect_postgres().await.unwrap();
@@ -50,7 +76,34 @@ async fn open(arena: &OwnArena, dump: &str) -> (Served, Control) {
     let data = data_dir();
     let url = options.to_url_lossy().to_string();
     let served = Served::spawn(serve(data.path(), 0).env("DATABASE_URL", &url), data);
-    (served, Control::at(&url).await.unwrap())
+    let control = Control::at(&url).await.unwrap();
+    assert_eq!(served.get("/api/runs").status, 200);
+    check_second_upgrade(&control).await;
+    (served, control)
+}
+
+/// Checks that upgrading the learners and the logs once more changes nothing.
+async fn check_second_upgrade(control: &Control) {
+    let rows = async || {
+        let mut all: Vec<String> = Vec::new();
+        for table in ["learners", "progress", "lesson_proofs", "measured", "homework_submissions"] {
+            let query = sqlx::query_scalar(AssertSqlSafe(format!("select rows::text from {table} rows order by 1")));
+            all.extend(query.fetch_all(control.pool()).await.unwrap().into_iter().map(|row: String| row));
+        }
+        all
+    };
+    let once = rows().await;
+    sqlx::query("update learners set format = 1").execute(control.pool()).await.unwrap();
+    upgrade::database(control).await.unwrap();
+    assert!(rows().await == once, "a second upgrade has changed the database");
+
+    let runs: Vec<String> = sqlx::query_scalar("select id from runs").fetch_all(control.pool()).await.unwrap();
+    for run in runs {
+        let once = upgrade::stored_log(&control.load_log(&run).await.unwrap().unwrap()).unwrap();
+        let mut twice = once.clone();
+        upgrade::log(&mut twice);
+        assert!(twice == once, "a second upgrade has changed the run {run}");
+    }
 }
 
 /// Checks that the learner has exactly these runs, each with all its events and a verdict of the current judge.
@@ -82,7 +135,7 @@ async fn check_runs(learner: &Learner<'_>, control: &Control, runs: &[&str]) {
 fn check_export(learner: &Learner, run: &str, file: &str) {
     let written = json(&stored(file));
     let opened = json(&learner.page(&format!("/api/runs/{run}/export")));
-    assert!(events(&opened) == events(&written), "events were changed");
+    assert!(events(&opened) == upgraded_events(&written), "events were changed");
     check_import(learner, &written);
 }
 
@@ -92,7 +145,7 @@ fn check_import(learner: &Learner, written: &Value) {
     let id = json(&imported.body)["run"].as_str().unwrap().to_owned();
     let again = json(&learner.page(&format!("/api/runs/{id}/export")));
     // Skip the first event: it contains the run's id, which the import changes.
-    assert!(events(&again)[1..] == events(written)[1..], "events were changed");
+    assert!(events(&again)[1..] == upgraded_events(written)[1..], "events were changed");
     learner.page(&format!("/runs/{id}"));
 }
 
@@ -104,12 +157,11 @@ async fn data_of_the_first_release_is_complete() {
     let learner = Learner { lab: &served, cookie: "aegis_learner=4a6373e946f0594971f316e000a728a9".to_owned() };
 
     // Check that the learner's lesson progress is unchanged.
-    let mut progress = json(&learner.page("/api/lesson/progress"));
-    let homework = progress.as_object_mut().unwrap().remove("homework").unwrap();
-    assert_eq!(homework["lease"]["draft"], "-- a draft\nselect 1");
-    assert_eq!(progress, json(&stored("stored-v1/progress.json")));
+    let progress = json(&learner.page("/api/lesson/progress"));
+    assert_eq!(progress["homework"]["lease"]["draft"], "-- a draft\nselect 1");
+    check_keeps(&json(&stored("stored-v1/progress.json")), &progress);
 
-    check_finished(&learner, &[1], 3);
+    check_finished(&learner, &[1]);
     check_runs(&learner, &control, &[RUN]).await;
     let listed = json(&learner.page("/api/runs"));
     assert!(listed[0]["counted"]["effects_per_slot"].as_u64() > Some(1), "{listed}");
@@ -128,7 +180,7 @@ async fn data_of_the_first_release_is_complete() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_second_release_is_complete() {
-    const FINISHED: [(&[u8], usize); 5] = [(&[5], 4), (&[], 1), (&[2, 4], 8), (&[], 3), (&[1, 3], 6)];
+    const FINISHED: [&[u8]; 5] = [&[5], &[], &[2, 4], &[], &[1, 3]];
     let arena = OwnArena::open().await;
     let (served, control) = open(&arena, "stored-v2/control.sql.gz").await;
     let cookies = stored("stored-v2/cookies.txt");
@@ -137,14 +189,7 @@ async fn data_of_the_second_release_is_complete() {
     for (number, learner) in (1..).zip(&learners) {
         // The progress file includes the homework's drafts and submissions.
         let progress = json(&stored(&format!("stored-v2/progress-{number}.json")));
-        assert_eq!(json(&learner.page("/api/lesson/progress")), progress, "learner {number}");
-        let other = Learner::new(&served);
-        assert_eq!(other.post("/api/lesson/progress", &progress).status, 204, "learner {number}");
-        assert_eq!(json(&other.page("/api/lesson/progress")), progress, "import of learner {number}");
-
-        let (steps, tasks) = FINISHED[number - 1];
-        check_finished(learner, steps, tasks);
-        check_finished(&other, steps, tasks);
+        check_progress(learner, &progress, FINISHED[number - 1]);
         check_results(learner);
 
         let own: Vec<&str> = runs.lines().filter_map(|line| line.strip_prefix(&format!("{number} "))).collect();
@@ -164,17 +209,7 @@ async fn data_of_the_third_release_is_complete() {
     let arena = OwnArena::open().await;
     let (served, control) = open(&arena, "stored-v3/control.sql.gz").await;
     let learner = Learner { lab: &served, cookie: stored("stored-v3/cookie.txt").trim().to_owned() };
-    let mut progress = json(&stored("stored-v3/progress.json"));
-    let other = Learner::new(&served);
-    assert_eq!(other.post("/api/lesson/progress", &progress).status, 204);
-    // The third release did not ask for a schedule, so the job gets the default.
-    progress["job"]["cron"] = "0 0 2 * * *".into();
-    progress["job"]["zone"] = "UTC".into();
-    for learner in [&learner, &other] {
-        let now = json(&learner.page("/api/lesson/progress"));
-        progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
-        check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8], 26);
-    }
+    let other = check_progress(&learner, &json(&stored("stored-v3/progress.json")), &[1, 2, 3, 4, 5, 6, 7, 8]);
     assert_eq!(passed_exercises(&learner), 7);
     for exercise in course::homework::EXERCISES {
         learner.page(&format!("/homework/{}", exercise.slug));
@@ -204,63 +239,98 @@ async fn data_of_the_third_release_is_complete() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fourth_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v4", 21, 6, 2)).await;
+    Box::pin(check_finished_lesson("stored-v4", 6, 0)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fifth_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v5", 21, 1, 3)).await;
+    Box::pin(check_finished_lesson("stored-v5", 1, 0)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_sixth_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v6", 21, 4, 3)).await;
+    Box::pin(check_finished_lesson("stored-v6", 4, 0)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_seventh_release_is_complete() {
-    Box::pin(check_finished_lesson("stored-v7", 22, 4, 4)).await;
+    Box::pin(check_finished_lesson("stored-v7", 4, 0)).await;
 }
 
-/// Checks the data of a learner who has finished the lesson with so many tasks, passed so many exercises, and made so many
-/// moves in a puzzle.
-async fn check_finished_lesson(folder: &str, tasks: usize, passed: usize, moves: usize) {
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_eighth_release_is_complete() {
+    Box::pin(check_finished_lesson("stored-v8", 8, 11)).await;
+}
+
+/// Checks the data of a learner who has finished the lesson, and passed so many exercises. So many of their moves in a
+/// puzzle still fit it.
+async fn check_finished_lesson(folder: &str, passed: usize, moves: usize) {
     let arena = OwnArena::open().await;
     let (served, control) = open(&arena, &format!("{folder}/control.sql.gz")).await;
     let learner = Learner { lab: &served, cookie: stored(&format!("{folder}/cookie.txt")).trim().to_owned() };
     let answers = json(&stored(&format!("{folder}/answers.json.gz")));
     let runs = answers["/api/runs"].as_array().unwrap();
     check_runs(&learner, &control, &runs.iter().map(|run| run["id"].as_str().unwrap()).collect::<Vec<_>>()).await;
-    for (route, old) in answers.as_object().unwrap() {
+    for (route, old) in answers.as_object().unwrap().iter().filter(|(route, _)| is_stable(route)) {
         let mut lost = &fields(old, "") - &fields(&json(&learner.page(route)), "");
         // This field is null on a machine that has all stores.
         lost.retain(|field| !field.ends_with(".lack: string"));
         assert!(lost.is_empty(), "{route} has lost {lost:#?}");
     }
+    check_outcomes(&learner, runs);
 
     let progress = json(&stored(&format!("{folder}/progress.json")));
-    let other = Learner::new(&served);
-    assert_eq!(other.post("/api/lesson/progress", &progress).status, 204);
-    for learner in [&learner, &other] {
-        let now = json(&learner.page("/api/lesson/progress"));
-        progress.as_object().unwrap().iter().for_each(|(field, old)| assert_eq!(&now[field], old, "{field}"));
-        check_finished(learner, &[1, 2, 3, 4, 5, 6, 7, 8, 9], tasks);
-    }
+    let other = check_progress(&learner, &progress, &[1, 2, 3, 4, 5, 6, 7, 8, 9]);
     assert_eq!(passed_exercises(&learner), passed);
     assert_eq!(json(&learner.page("/api/lesson/fix"))["score"], 6);
 
     for (route, export) in answers.as_object().unwrap().iter().filter(|(route, _)| route.ends_with("/export")) {
-        assert!(events(&json(&learner.page(route))) == events(export), "events of {route} were changed");
+        assert!(events(&json(&learner.page(route))) == upgraded_events(export), "events of {route} were changed");
         check_import(&other, export);
     }
-    let puzzle = common::until_some("the half-played puzzle", || {
+    let puzzle = common::until_some("the puzzle", || {
         let state = json(&learner.post("/api/puzzles/pay-twice", &serde_json::json!(puzzle::PuzzleCommand::Open)).body);
         state["wait"].is_null().then_some(state)
     });
+    assert_eq!(puzzle["is_done"], true);
     assert_eq!(puzzle["moves"].as_array().unwrap().len(), moves, "{puzzle}");
     check_results(&learner);
     drop(served);
     arena.close().await;
+}
+
+fn is_stable(route: &str) -> bool {
+    let path = route.split('?').next().unwrap_or_default();
+    ["/api/lesson/progress", "/api/runs", "/api/matrix", "/log", "/export"].iter().any(|end| path.ends_with(end))
+}
+
+/// Checks that each run still has the outcome with which its release listed it.
+fn check_outcomes(learner: &Learner, runs: &[Value]) {
+    let listed: Vec<Value> = learner.json("/api/runs");
+    for old in runs.iter().filter(|old| old["outcome"].is_object()) {
+        let new = listed.iter().find(|new| new["id"] == old["id"]).unwrap();
+        assert_eq!(new["outcome"]["outcome"], old["outcome"]["outcome"], "{old}");
+    }
+}
+
+/// Checks the learner's progress against their old file. Returns a new learner, who has imported that file and got the same.
+fn check_progress<'a>(learner: &Learner<'a>, file: &Value, finished_steps: &[u8]) -> Learner<'a> {
+    let other = Learner::new(learner.lab);
+    assert_eq!(other.post("/api/lesson/progress", file).status, 204);
+    for learner in [learner, &other] {
+        check_keeps(file, &learner.json("/api/lesson/progress"));
+        check_finished(learner, finished_steps);
+    }
+
+    // Today's file has it all, and a second upgrade adds nothing.
+    let upgraded: Value = other.json("/api/lesson/progress");
+    for version in [format::VERSION, 1] {
+        let (next, mut file) = (Learner::new(learner.lab), upgraded.clone());
+        file["version"] = version.into();
+        assert_eq!(next.post("/api/lesson/progress", &file).status, 204);
+        assert_eq!(next.json::<Value>("/api/lesson/progress"), upgraded);
+    }
+    other
 }
 
 /// The path of each field, and again with its type unless it is null. All items of a list have the same path.
@@ -284,8 +354,8 @@ fn fields(value: &Value, path: &str) -> BTreeSet<String> {
     all
 }
 
-/// Checks that exactly these steps are finished, and that the certificate lists so many of the lesson's tasks.
-fn check_finished(learner: &Learner, steps: &[u8], tasks: usize) {
+/// Checks that exactly these steps are finished.
+fn check_finished(learner: &Learner, steps: &[u8]) {
     let bar = learner.json::<LearnerState>("/api/lesson/steps/1").steps;
     assert_eq!(bar.iter().filter(|step| step.is_done).map(|step| step.number).collect::<Vec<_>>(), steps);
     let page = learner.page("/lesson/certificate");
@@ -293,15 +363,18 @@ fn check_finished(learner: &Learner, steps: &[u8], tasks: usize) {
     // The finale has the number 9, but does not count as a step.
     let count = steps.iter().filter(|&&step| step <= 8).count();
     assert!(certificate.contains(&format!("You completed {count} of 8 steps")), "{certificate}");
-    let end = certificate.find("<h2>Homework").or(certificate.find("</main>")).unwrap();
-    assert_eq!(certificate[..end].matches("<li>").count(), tasks, "{certificate}");
 }
 
-/// Checks that each stored result of the lesson opens its run on the stage.
+/// Checks that each stored result of the lesson opens its run: on the stage, or on its own page if its scene is gone.
 fn check_results(learner: &Learner) {
     for step in course::lesson::STEPS.iter().map(|step| step.number) {
         let state = || learner.json::<LearnerState>(&format!("/api/lesson/steps/{step}"));
         for (script, stored) in state().results {
+            if Lesson::step(step).unwrap().scene_of(&script).is_none() {
+                learner.page(&format!("/runs/{}", stored.run));
+                continue;
+            }
+
             // Pressing so many buttons at once may exceed the rate limit.
             let mut answers =
                 std::iter::repeat_with(|| learner.press(&format!("/lesson/{step}"), &form(&[("watch", &script)])));
@@ -311,6 +384,36 @@ fn check_results(learner: &Learner) {
             assert!(animation.steps.len() > 4, "{script} has {} frames", animation.steps.len());
         }
     }
+}
+
+#[test]
+fn the_partition_brings_its_results_from_step_6() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    assert_eq!(learner.post("/api/lesson/progress", &json(&stored("stored-v7/progress.json"))).status, 204);
+
+    let step: LearnerState = learner.json("/api/lesson/steps/8");
+    assert!(step.complete.contains("switches") && step.results.contains_key("night-cut"), "{:?}", step.results);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reset_that_stood_for_undo_becomes_one() {
+    let arena = OwnArena::open().await;
+    let (served, control) = open(&arena, "stored-v4/control.sql.gz").await;
+    let query = sqlx::query_scalar("select run from run_logs where events like '%\"action\":\"reset\"%'");
+    let runs: Vec<String> = query.fetch_all(control.pool()).await.unwrap();
+    assert_eq!(runs.len(), 3);
+
+    for run in runs {
+        let export = json(&served.get(&format!("/api/runs/{run}/export")).body);
+        let log = events(&export);
+        let in_force = domain::event::in_force(&log);
+        assert!(matches!(in_force[0].kind, Kind::Undone { .. }), "{run}");
+        assert!(matches!(in_force[1].kind, Kind::Process { state: ProcessState::Started, .. }), "{run}");
+        assert_eq!(export["verdict"]["ticks"].as_array().unwrap().len(), 1, "the undone tick of {run} does not count");
+    }
+    drop(served);
+    arena.close().await;
 }
 
 #[test]

@@ -69,7 +69,6 @@ async fn database_that_demands_tls_is_used_and_its_certificate_is_checked() {
     arena.close().await;
 }
 
-/// Earlier releases never tried TLS, so such a URL worked there.
 #[tokio::test(flavor = "multi_thread")]
 async fn only_a_url_that_does_not_ask_for_tls_falls_back_to_plain_text() {
     let arena = OwnArena::open().await;

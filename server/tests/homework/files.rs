@@ -110,20 +110,13 @@ fn the_printed_file_can_be_played() {
 }
 
 #[test]
-fn grade_lists_exercises_in_page_order_and_accepts_their_old_numbers() {
+fn grade_lists_exercises_in_page_order_and_takes_no_numbers() {
     let listed = Command::new(aegis()).args(["grade", "--list"]).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
     let names: Vec<&str> = listed.lines().filter_map(|line| line.split(' ').next()).collect();
     assert_eq!(names, course::homework::EXERCISES.map(|exercise| exercise.slug));
-    let slugs = "release lease keep claim fence redlock break choose own-lock renew rescue pay";
-    for (number, slug) in (1..).zip(slugs.split(' ')).filter(|(_, slug)| *slug != "own-lock") {
-        let refused = Command::new(aegis()).args(["grade", &format!("{number}"), "one", "two"]).output().unwrap();
-        let error = String::from_utf8(refused.stderr).unwrap();
-        assert!(error.contains(&format!("exercise {slug} takes one file")), "{number}: {error}");
-    }
-    let folder = data_dir();
-    let answer = folder.path().join("keep.toml");
-    std::fs::write(&answer, exercise("keep").unwrap().model).unwrap();
-    let graded = Command::new(aegis()).args(["grade", "3"]).arg(answer).arg("--data-dir").arg(folder.path()).output();
-    assert_eq!(graded.unwrap().status.code(), Some(0));
+
+    let refused = Command::new(aegis()).args(["grade", "1", "answer.lua"]).output().unwrap();
+    let error = String::from_utf8(refused.stderr).unwrap();
+    assert!(refused.status.code() == Some(2) && error.contains("the exercises are acquire, "), "{error}");
 }

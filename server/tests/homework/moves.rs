@@ -7,7 +7,7 @@ use futures_util::{StreamExt, stream};
 
 use crate::common;
 
-/// Returns the model answer of earlier releases, which has a part 1, optionally with other actions for part 1 or part 2.
+/// Returns a right answer with a part 1, optionally with other actions for part 1 or part 2.
 fn with(part1: Option<&str>, part2: Option<&str>) -> String {
     let part1 = part1.unwrap_or(r#""A until effect", "elapse", "B done", "A done""#);
     let part2 = part2.unwrap_or(r#""hold A 1 2", "A until effect", "jump 3", "B done", "A done""#);

@@ -30,7 +30,7 @@ fn run(learner: &Learner, step: u8) -> OpenRun {
 pub fn leave_one_puzzle_place(lab: &Served) -> [impl Iterator<Item = String>; 3] {
     [(); 3].map(|()| {
         let learner = Learner::new(lab);
-        let open = || learner.post("/api/puzzles/whole-tick", &json!(PuzzleCommand::Open)).body;
+        let open = || learner.post("/api/puzzles/both-inside", &json!(PuzzleCommand::Open)).body;
         let run = until_some("a puzzle", || serde_json::from_str::<PuzzleState>(&open()).unwrap().run);
         learner.listen(&format!("/api/runs/{run}/events"))
     })
@@ -92,13 +92,13 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     let [first, second, third] = [(); 3].map(|()| Learner::new(&lab));
     // A puzzle keeps its place for as long as its learner looks at it.
     let board = |learner: &Learner, command| -> PuzzleState {
-        serde_json::from_str(&learner.post("/api/puzzles/whole-tick", &json!(command)).body).unwrap()
+        serde_json::from_str(&learner.post("/api/puzzles/both-inside", &json!(command)).body).unwrap()
     };
     until_some("the first run", || board(&first, PuzzleCommand::Open).run);
     let places = [&second, &third].map(|learner| board(learner, PuzzleCommand::Open).wait.unwrap());
     assert_eq!(places, [1, 2].map(RunStatus::InLine));
 
-    open(&first, 1, "alone");
+    open(&first, 1, "both");
     until_some("the second run", || board(&second, PuzzleCommand::Look).run);
     assert_eq!(board(&third, PuzzleCommand::Look).wait, Some(RunStatus::InLine(1)));
     until_some("a scripted run beside it", || {
@@ -107,7 +107,7 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     });
 
     // The first learner's run was replaced while it was open, and the third one's while it waited.
-    open(&third, 1, "alone");
+    open(&third, 1, "both");
     for learner in [&first, &third] {
         until_some("the end of the puzzle's run", || {
             let state = board(learner, PuzzleCommand::Look);

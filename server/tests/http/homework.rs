@@ -297,12 +297,7 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
         act(json!({ "hold": { "replica": "A", "endpoint": node, "what": "request" } }));
     }
     act(json!({ "step": "A" }));
-    until_some("A's timeout", || {
-        learner
-            .page(&format!("/api/runs/{run}/steps?at=1000000&schedule=settle-invoices"))
-            .contains("at gate enter")
-            .then_some(())
-    });
+    until_some("A's timeout", || super::undo::is_at_gate(&learner, &run, "A", "enter").then_some(()));
     act(json!({ "step": "A" }));
     act(json!({ "step": "B" }));
     send(PuzzleCommand::Undo);

@@ -44,18 +44,17 @@ fn incident_ends_with_its_outcome() {
         assert_eq!(learner.press("/lab/tick", body).status, 422, "{body}");
     }
     for (strategy, fault, outcome) in [
-        ("none", "", "Paid twice"),
-        ("pg-claim", "race-before", "Never paid"),
+        ("none", "wake-together", "Paid twice"),
+        ("pg-claim", "crash-before-paying", "Never paid"),
         ("redis-set-nx", "lost-reply", "Paid late"),
     ] {
         assert_eq!(learner.press("/lab/tick", &form(&[("strategy", strategy), ("fault", fault)])).status, 303);
-        let tick = until_some(outcome, || {
-            Some(learner.json::<Value>("/api/lab/tick")).filter(|tick| tick["screening"]["status"] != "Playing")
+        until_some(outcome, || {
+            let page = learner.page("/lab");
+            let line = page.split_once("lab-said")?.1.split("</div>").next()?;
+            line.contains(outcome).then_some(())
         });
-        assert_eq!([&tick["strategy"], &tick["fault"], &tick["screening"]["status"]], [strategy, fault, "Ended"]);
-        let page = learner.page("/lab");
-        let line = page.split_once("lab-said").unwrap().1.split("</div>").next().unwrap();
-        assert!(line.contains(outcome), "{strategy}: {line}");
+        assert_eq!(setup(&learner)["strategy"], strategy);
     }
 }
 

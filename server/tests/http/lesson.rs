@@ -19,7 +19,6 @@ fn every_page_exists() {
         let opening = if [3, 4].contains(&step.number) { "Your goal" } else { "Before it runs" };
         assert!(page.contains(opening) && page.contains("id=\"lede\""), "{}", step.number);
         assert!(agenda.contains(&format!("{} min", app::lesson::pages::minutes::of_step(step.number))));
-        assert!(learner.page(&format!("/lesson/{}/parts", step.number)).contains("id=\"l-steps\""));
         assert_eq!(page.matches("<main").count(), 1);
         assert_eq!(page.matches("<h1").count(), 1);
     }
@@ -58,7 +57,6 @@ fn prediction_is_stored_for_its_learner_only() {
         (3, "scene=nine", "no such scene"),
         (3, "finish=a", "no such activity"),
         (4, "finish=p", "no such activity"),
-        (1, "solve=both", "no solution to show"),
         (3, "test=run", "no test to build"),
         (7, "test=show&bug=no-check&gap=pay", "each of the four groups"),
         (8, "finish=d", "not done yet"),
@@ -74,7 +72,6 @@ fn prediction_is_stored_for_its_learner_only() {
         assert_eq!(refused.status, 422, "{step}: {body}");
         assert!(refused.body.contains(says), "{step}, {body}: {}", refused.body);
     }
-    assert_eq!(learner.press("/lesson/3", "step=A").status, 409, "nothing runs yet");
 }
 
 /// A lesson task is complete once the event log shows the required result, and the learner has answered the key
@@ -84,39 +81,39 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let mut lab = Served::start();
     let (cookie, file) = {
         let learner = Learner::new(&lab);
-        let learned = || learned(&learner, 2);
-        assert_eq!(learner.press("/lesson/2", "open=m2@pg-lease&predict=p1&choice=tick").status, 303);
+        let learned = || learned(&learner, 6);
+        assert_eq!(learner.press("/lesson/6", "open=quorum-of-three&predict=p5&choice=no").status, 303);
         let run = learned()["run"]["id"].as_str().unwrap().to_owned();
-        let see = || learner.press("/lesson/2", &format!("seen={run}"));
-        let resume = || learner.press("/lesson/2", &format!("go_on={run}")).status;
+        let see = || learner.press("/lesson/6", &format!("seen={run}"));
+        let resume = || learner.press("/lesson/6", &format!("go_on={run}")).status;
         until("the run stops", || learned()["run"]["status"] == "Stopped").await;
         until("the runs are stored", || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
         assert!(!learned().to_string().contains("paid twice"), "the consequence is not sent before the answer");
         assert!(see().body.contains("Answer the question first"));
-        assert_eq!(learner.press("/lesson/2", "predict=k1&choice=lock").status, 303);
+        assert_eq!(learner.press("/lesson/6", "predict=k1&choice=two").status, 303);
         assert_eq!(resume(), 409, "a wrong answer does not count");
-        assert_eq!(learner.press("/lesson/2", "predict=k1&choice=nothing").status, 303);
+        assert_eq!(learner.press("/lesson/6", "predict=k1&choice=three").status, 303);
         assert_eq!(see().status, 409, "the picture is still stopped");
         assert_eq!(resume(), 303);
-        assert_eq!(learned()["done"], json!([]), "nobody has seen the result");
+        assert_eq!(learned()["complete"], json!([]), "nobody has seen the result");
         assert_eq!(see().status, 303);
-        assert!(learner.press("/lesson/2", "predict=p1&choice=effect").body.contains("cannot be changed"));
+        assert!(learner.press("/lesson/6", "predict=p5&choice=yes").body.contains("cannot be changed"));
         let learned = learned();
-        assert_eq!(learned["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "{learned}");
-        assert_eq!(learned["done"], json!(["b"]));
-        assert!(learner.page("/lesson/certificate").contains("A lock that kept its promise"));
-        assert_eq!(learner.press("/lesson/2", "scene=next").status, 303);
-        let left = self::learned(&learner, 2)["run"].take();
+        assert_eq!(learned["results"]["quorum-of-three"]["result"]["words"], "paid twice", "{learned}");
+        assert_eq!(learned["complete"], json!(["node"]));
+        assert!(learner.page("/api/lesson/progress").contains("6/e/node"));
+        assert_eq!(learner.press("/lesson/6", "scene=race").status, 303);
+        let left = self::learned(&learner, 6)["run"].take();
         assert!(left.is_null(), "the page shows the next scene: {left}");
-        assert_eq!(learner.press("/lesson/2", "watch=m2@pg-lease").status, 303);
+        assert_eq!(learner.press("/lesson/6", "watch=quorum-of-three").status, 303);
         (learner.cookie.clone(), learner.page("/api/lesson/progress"))
     };
     lab.restart();
     let learner = Learner { lab: &lab, cookie };
-    let data = learned(&learner, 2);
-    assert_eq!(data["results"]["m2@pg-lease"]["result"]["words"], "paid twice", "the result is kept");
-    assert!(data["show"].to_string().contains("paid twice"), "the page shows the stored run");
-    assert!(learner.page("/runs").contains("Lesson 2: B’s timer"), "the list names the step of the run");
+    let data = learned(&learner, 6);
+    assert_eq!(data["results"]["quorum-of-three"]["result"]["words"], "paid twice", "the result is kept");
+    assert!(data["animation"].to_string().contains("paid twice"), "the page shows the stored run");
+    assert!(learner.page("/runs").contains("Lesson 6: "), "the list names the step of the run");
     let proofs: Value = serde_json::from_str(&file).unwrap();
     let run = proofs["proofs"][0]["run"].as_str().unwrap();
     assert_eq!(lab.get(&format!("/runs/{run}")).status, 200);
@@ -125,23 +122,21 @@ async fn result_counts_when_it_was_explained_and_seen() {
     let other = Learner::new(&lab);
     let import = |file: &str| other.ask("POST", "/api/lesson/progress", "application/json", file);
     for (wrong, says) in [
-        (file.replace("2/b/done", "2/x/done"), "no task goal with the id"),
-        (file.replace("\"version\":1", "\"version\":7"), "has version 7"),
+        (file.replace(&format!("\"version\":{}", domain::format::VERSION), "\"version\":99"), "format version 99"),
         ("[]".to_owned(), "not a progress file"),
         (file.replacen(run, "no run", 1), "has an invalid run id"),
-        (file.replace("m2@pg-lease", "m9"), "has no scenario named"),
         (file.replace("paid twice", "\\u0000"), "is damaged"),
     ] {
         let refused = import(&wrong);
         assert_eq!(refused.status, 422, "{}", refused.body);
         assert!(refused.body.contains(says), "{says}: {}", refused.body);
-        assert_eq!(learned(&other, 2)["done"], json!([]));
+        assert_eq!(learned(&other, 6)["complete"], json!([]));
     }
     // The import must accept a byte order mark, because some editors write one.
     let taken = import(&format!("\u{feff}{file}"));
     assert_eq!(taken.status, 204, "{}", taken.body);
-    assert_eq!(learned(&other, 2)["done"], json!(["b"]));
-    assert_eq!(learned(&other, 2)["results"], data["results"]);
+    assert_eq!(learned(&other, 6)["complete"], json!(["node"]));
+    assert_eq!(learned(&other, 6)["results"], data["results"]);
 }
 
 #[test]
@@ -169,33 +164,31 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
 #[test]
 fn decision_is_limited_and_an_import_does_not_replace_it() {
     let lab = Served::start();
-    let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
-    assert_eq!(learner.press("/lesson/guide", "job=mail&lock=a+lease").status, 303);
-    for (body, says) in
-        [(&*format!("job={}", "x".repeat(201)), "200 characters"), ("job=%00", "NUL"), ("x=1", "no field")]
-    {
-        let refused = learner.press("/lesson/guide", body);
-        assert!(refused.status == 422 && refused.body.contains(says), "{says}: {}", refused.body);
+    let learner = Learner::new(&lab);
+    let import = |decision: Value| {
+        learner
+            .post("/api/lesson/progress", &json!({ "version": 1, "answers": [], "proofs": [], "decision": decision }))
+    };
+    for text in ["x".repeat(1001), "\0".to_owned()] {
+        assert!(import(json!({ "job": text })).body.contains("The decision is damaged"));
     }
-    assert_eq!(other.press("/lesson/guide", "job=invoices&lock=").status, 303);
-    let file = learner.page("/api/lesson/progress");
-    assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
-    let page = other.page("/lesson/guide");
-    assert!(page.contains("<dd>invoices") && page.contains("<dd>a lease"), "{page}");
+
+    assert_eq!(import(json!({ "job": "<b>invoices" })).status, 204);
+    assert_eq!(import(json!({ "job": "mail", "lock": "a lease" })).status, 204);
+    let page = learner.page("/lesson/guide");
+    assert!(page.contains("<dd>&lt;b&gt;invoices") && page.contains("<dd>a lease"), "{page}");
 }
 
 #[test]
 fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() {
     let lab = Served::start();
     let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
-    assert_eq!(learner.press("/lesson/guide", "job=%3Cb%3Email").status, 303);
     assert_eq!(
         learner.press("/lesson/guide", "worse=twice&store=postgres&key=no&length=hour&zone=Asia/Tokyo").status,
         303
     );
     let refused = learner.press("/lesson/guide", "worse=both");
     assert!(refused.status == 422 && refused.body.contains("cannot be read"), "{}", refused.body);
-    assert_eq!(learner.press("/lesson/guide", "see=meet@pg-claim").status, 303, "a button of an earlier release");
     let first = other.json::<app::lesson::job::JobPage>("/api/lesson/guide");
     assert!(first.advice_html.contains("Take the job that you fixed"));
     assert!(first.code.job.text.contains("@SchedulerLock") && first.code.job.html.contains("<mark "));
@@ -203,7 +196,7 @@ fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() 
     let file = learner.page("/api/lesson/progress");
     assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
     let page = other.page("/lesson/guide");
-    assert!(page.contains("Claim each tick in Postgres") && page.contains("&lt;b&gt;mail"), "{page}");
+    assert!(page.contains("Claim each tick in Postgres"), "{page}");
     assert!(page.contains("02:00:00 +09:00"), "{page}");
     assert!(page.contains("app example claim-per-tick-java ") && !page.contains("Idempotency-Key"), "{page}");
 }
@@ -221,12 +214,12 @@ fn own_scenario_stays_text_on_the_page() {
 async fn session_is_opened_even_if_the_client_disconnects() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let body = "open=m2@pg-lease";
+    let body = "open=quorum-of-three";
     let host = format!("Host: localhost:{}\r\nCookie: {}", lab.port, learner.cookie);
     let mut connection = lab.connect();
     write!(
         connection,
-        "POST /lesson/2 HTTP/1.1\r\n{host}\r\nContent-Type: {FORM}\r\nContent-Length: {}\r\n\r\n{body}",
+        "POST /lesson/6 HTTP/1.1\r\n{host}\r\nContent-Type: {FORM}\r\nContent-Length: {}\r\n\r\n{body}",
         body.len()
     )
     .unwrap();
@@ -234,9 +227,9 @@ async fn session_is_opened_even_if_the_client_disconnects() {
     // processes. Store processes would not show it, because they are started in advance.
     let replicas = || processes_of(lab.data.path()).iter().any(|(_, command)| command.contains("aegis replica"));
     // On a busy machine, the replicas can start and exit between two polls. So also ask the API whether a run exists.
-    until("the session starts", || replicas() || !learned(&learner, 2)["run"].is_null()).await;
+    until("the session starts", || replicas() || !learned(&learner, 6)["run"].is_null()).await;
     drop(connection);
-    until("the run reaches its question", || learned(&learner, 2)["run"]["status"] == "Stopped").await;
+    until("the run reaches its question", || learned(&learner, 6)["run"]["status"] == "Stopped").await;
     until("the session is closed", || lab.get("/metrics").body.contains("aegis_live_sessions 0\n")).await;
 }
 
@@ -300,11 +293,11 @@ async fn an_interrupted_test_says_why_and_can_be_run_again() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     assert_eq!(learner.press("/lesson/7", "test=run&bug=no-check&strike=pause&gap=pay&promise=once").status, 303);
-    assert_eq!(learner.press("/lesson/1", "open=alone").status, 303);
+    assert_eq!(learner.press("/lesson/1", "open=both").status, 303);
     let run = || learned(&learner, 7)["run"].take();
     until("the test is closed", || run()["status"]["Failed"].is_string()).await;
     assert!(learner.page("/lesson/7").contains("start another scene"), "{}", run());
-    assert_eq!(learned(&learner, 7)["show"]["cuts"].as_array().unwrap().len(), 1);
-    assert_eq!(learner.press("/lesson/7", &form(&[("open", run()["stage"].as_str().unwrap())])).status, 303);
+    assert_eq!(learned(&learner, 7)["animation"]["steps"].as_array().unwrap().len(), 1);
+    assert_eq!(learner.press("/lesson/7", &form(&[("open", run()["script"].as_str().unwrap())])).status, 303);
     until("the test has run", || run()["status"] == "Ended").await;
 }

@@ -287,10 +287,10 @@ fn moves_outlast_their_session_and_others_wait_for_its_place() {
     let [first, second] = learners.each_ref().map(|learner| PuzzleClient(learner, "pay-twice"));
     let before = first.play("A A A lease B");
     assert_eq!(second.ask(&command("A")).wait, Some(RunStatus::InLine(1)));
-    first.0.press("/lesson/1", "open=alone");
+    first.0.press("/lesson/1", "open=both");
     assert_eq!(second.play("A").moves.len(), 1);
     assert_eq!(first.ask(&PuzzleCommand::Look).run, None);
-    second.0.press("/lesson/1", "open=alone");
+    second.0.press("/lesson/1", "open=both");
     assert_ne!(first.ends("B B B A", GoalStatus::Solved, "A’s check was true").run, before.run);
 }
 
@@ -300,8 +300,8 @@ fn a_scene_starts_after_the_last_request_of_the_puzzle_that_was_left() {
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
     let _others = super::class::leave_one_puzzle_place(&lab);
     let [learner, next] = [(); 2].map(|()| Learner::new(&lab));
-    PuzzleClient(&learner, "whole-tick").send(PuzzleCommand::Open);
-    let next = PuzzleClient(&next, "whole-tick");
+    PuzzleClient(&learner, "both-inside").send(PuzzleCommand::Open);
+    let next = PuzzleClient(&next, "both-inside");
     assert_eq!(next.ask(&PuzzleCommand::Open).wait, Some(RunStatus::InLine(1)));
     std::thread::scope(|scope| {
         // This request gives the learner's place to the next one, and then waits for a place in vain.
@@ -309,7 +309,7 @@ fn a_scene_starts_after_the_last_request_of_the_puzzle_that_was_left() {
         until_some("the free place", || {
             (next.ask(&PuzzleCommand::Look).wait != Some(RunStatus::InLine(1))).then_some(())
         });
-        assert_eq!(learner.press("/lesson/1", "open=alone").status, 303);
+        assert_eq!(learner.press("/lesson/1", "open=both").status, 303);
         assert_eq!(opening.join().unwrap().wait, Some(RunStatus::InLine(1)));
     });
     until_some("the end of the scene", || {

@@ -120,7 +120,7 @@ async fn fault_on_the_holder_hits_the_holder_with_every_strategy() {
 #[ignore = "scripts/test --all"]
 async fn strategy_that_keeps_a_replica_out_has_a_result() {
     let lab = Served::start();
-    let session = Session::stepped(&lab);
+    let session = Session::stepped(&lab, "work_ms = 200");
     session.act(json!({ "fire": { "schedule": "settle-invoices", "to": ["A", "B"] } }));
     // Advance replica B by one step and undo it. Then advance A and B into the critical section, with long pauses
     // between the steps.

@@ -29,10 +29,6 @@ impl<'a> Session<'a> {
         self.learner.json(&format!("/api/runs/{}/log", self.run))
     }
 
-    pub fn moves(&self) -> Value {
-        self.learner.json(&format!("/api/runs/{}/moves", self.run))
-    }
-
     pub fn payments(&self) -> usize {
         RunProjection::of(&self.events()).verdict().ticks[0].payments.len()
     }

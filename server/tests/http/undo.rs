@@ -2,11 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use app::run::state::RunProjection;
+use domain::event::Event;
 use serde_json::{Value, json};
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
-use crate::common::until;
+use crate::common::{until, until_some};
 
 /// A learner's live session.
 pub struct Session<'a> {
@@ -15,12 +17,17 @@ pub struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    /// Opens a session in which the replicas advance one step at a time.
-    pub fn stepped(lab: &'a Served) -> Session<'a> {
+    /// Opens a session in which no tick has fired, and three replicas advance one gate at a time. Its first move is `set`.
+    pub fn stepped(lab: &'a Served, set: &str) -> Session<'a> {
         let learner = Learner::new(lab);
-        let begun = learner.press("/lab", "gated=true");
+        let setup =
+            "strategy = 'none'\nreplicas = ['A', 'B', 'C']\ngated = true\nlease_ms = 600000\nstore_timeout_ms = 3000";
+        let begun = learner.press("/lab/moves", &form(&[("setup", setup), ("do", &format!("set = {{ {set} }}"))]));
         assert_eq!(begun.status, 303, "{}", begun.body);
-        Session { run: learner.live_run(), learner }
+
+        let session = Session { run: learner.live_run(), learner };
+        until_some("the first move", || (session.moves()["moves"] == 1).then_some(()));
+        session
     }
 
     pub fn act(&self, action: Value) {
@@ -32,14 +39,12 @@ impl<'a> Session<'a> {
         self.act(json!({ "advance": { "replica": name } }));
     }
 
-    /// Fetches the HTML panel that shows each replica's next step.
-    fn panel(&self) -> String {
-        self.learner.page(&format!("/api/runs/{}/steps?at=1000000&schedule=settle-invoices", self.run))
+    pub fn moves(&self) -> Value {
+        self.learner.json(&format!("/api/runs/{}/moves", self.run))
     }
 
     pub async fn is_at(&self, name: &str, gate: &str) {
-        let said = format!("data-m=\"g:{name}\">at gate {gate}<");
-        until(&format!("{name} is at gate {gate}"), || self.panel().contains(&said)).await;
+        until(&format!("{name} is at gate {gate}"), || is_at_gate(&self.learner, &self.run, name, gate)).await;
     }
 
     /// Undoes the learner's last action. Returns the response and the request's duration.
@@ -53,27 +58,17 @@ impl<'a> Session<'a> {
 
 const FIRE: &str = "settle-invoices";
 
-#[tokio::test]
-async fn panel_shows_the_next_step_of_each_replica() {
-    let lab = Served::start();
-    let run = Session::stepped(&lab);
-    run.act(json!({ "set": { "strategy": "pg-lease" } }));
-    run.act(json!({ "fire": { "schedule": FIRE, "to": ["A"] } }));
-    run.act(json!({ "pause": "B" }));
-    run.is_at("A", "send:acquire").await;
-    let panel = run.panel();
-    for part in ["insert into locks", "&lt;", "-- $1 = ", "stopped", "Fire the next tick", "&amp;do="] {
-        assert!(panel.contains(part), "{part} in {panel}");
-    }
-    assert_eq!(panel.matches("aria-disabled=\"true\"").count(), 2, "only A can take a step");
+pub fn is_at_gate(learner: &Learner, run: &str, replica: &str, gate: &str) -> bool {
+    let log: Vec<Event> = learner.json(&format!("/api/runs/{run}/log"));
+    let run = RunProjection::of(&log);
+    let attempt = run.replicas.get(replica).and_then(|replica| replica.attempts.get(FIRE));
+    attempt.and_then(|attempt| attempt.gate.as_ref()).is_some_and(|at| at.to_string() == gate)
 }
 
 #[tokio::test]
 async fn last_step_can_be_undone_and_replaced() {
     let lab = Served::start();
-    let run = Session::stepped(&lab);
-    assert!(run.panel().contains("No moves yet"));
-    run.act(json!({ "set": { "strategy": "redis-set-nx" } }));
+    let run = Session::stepped(&lab, "strategy = 'redis-set-nx'");
     run.act(json!({ "fire": { "schedule": FIRE, "to": ["A", "B"] } }));
     run.is_at("A", "send:acquire").await;
     run.step("A");
@@ -86,7 +81,7 @@ async fn last_step_can_be_undone_and_replaced() {
     assert_eq!((&said["taken_back"], &said["left"]), (&json!("B"), &json!(3)));
     run.is_at("A", "enter").await;
     run.is_at("B", "send:acquire").await;
-    assert!(run.panel().contains("Taken back: <code>B</code>. 3 moves."), "{}", run.panel());
+    assert_eq!((&run.moves()["taken_back"], &run.moves()["moves"]), (&json!("B"), &json!(3)));
     run.back();
     run.is_at("A", "send:acquire").await;
     run.step("B");
@@ -111,8 +106,7 @@ async fn last_step_can_be_undone_and_replaced() {
 #[ignore = "scripts/test --all"]
 async fn undoing_replays_thirty_steps_without_waiting_for_the_work() {
     let lab = Served::start();
-    let run = Session::stepped(&lab);
-    run.act(json!({ "set": { "strategy": "pg-lease", "work_ms": 1200 } }));
+    let run = Session::stepped(&lab, "strategy = 'pg-lease', work_ms = 1200");
     for _ in 0..5 {
         run.act(json!({ "fire": { "schedule": FIRE, "to": ["A"] } }));
         run.is_at("A", "send:acquire").await;
@@ -137,14 +131,12 @@ async fn undoing_replays_thirty_steps_without_waiting_for_the_work() {
 #[tokio::test]
 async fn moves_can_be_played_by_another_learner_from_their_address() {
     let lab = Served::start();
-    let run = Session::stepped(&lab);
-    run.act(json!({ "set": { "strategy": "redis-set-nx" } }));
+    let run = Session::stepped(&lab, "strategy = 'redis-set-nx'");
     run.act(json!({ "fire": { "schedule": FIRE, "to": ["A", "B"] } }));
     run.step("A");
     run.is_at("A", "enter").await;
     run.step("B");
-    let panel = run.panel();
-    let address = panel.split("href=\"").nth(1).unwrap().split('"').next().unwrap().replace("&amp;", "&");
+    let address = run.moves()["address"].as_str().unwrap().to_owned();
     assert!(address.starts_with("/lab/moves?setup="), "{address}");
 
     let other = Learner::new(&lab);
@@ -155,7 +147,7 @@ async fn moves_can_be_played_by_another_learner_from_their_address() {
     assert_eq!((played.status, played.header("location")), (303, Some("/lab")), "{}", played.body);
     let theirs = Session { run: other.live_run(), learner: other };
     theirs.is_at("A", "enter").await;
-    until("all moves are played", || theirs.panel().contains("4 moves.")).await;
+    until("all moves are played", || theirs.moves()["moves"] == 4).await;
     // A request to replay invalid actions must leave the learner's current run open.
     let wrong = theirs.learner.press("/lab/moves", "setup=&do=Z");
     assert_eq!(wrong.status, 422, "{}", wrong.body);
@@ -169,14 +161,11 @@ async fn a_link_to_the_moves_is_offered_only_as_long_as_it_opens() {
     let moves = ["set = { work_ms = 200 }"; 200].join("; ");
     assert_eq!(learner.press("/lab/moves", &form(&[("do", &moves)])).status, 303);
     let run = Session { run: learner.live_run(), learner };
-    let history = || serde_json::from_str::<Value>(&run.learner.page(&format!("/api/runs/{}/moves", run.run))).unwrap();
-    until("all moves are played", || history()["moves"] == 200).await;
-    assert_eq!(history()["can_replay"], true);
-    assert_eq!(lab.get(history()["address"].as_str().unwrap()).status, 200);
-    assert!(run.panel().contains("href"));
+    until("all moves are played", || run.moves()["moves"] == 200).await;
+    assert_eq!(run.moves()["can_replay"], true);
+    assert_eq!(lab.get(run.moves()["address"].as_str().unwrap()).status, 200);
 
     run.act(json!({ "set": { "work_ms": 201 } }));
-    assert_eq!(history()["can_replay"], false);
-    assert_eq!(lab.get(history()["address"].as_str().unwrap()).status, 422);
-    assert!(!run.panel().contains("href"));
+    assert_eq!(run.moves()["can_replay"], false);
+    assert_eq!(lab.get(run.moves()["address"].as_str().unwrap()).status, 422);
 }

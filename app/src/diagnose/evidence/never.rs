@@ -5,11 +5,11 @@ use super::{AnswerPattern, pattern};
 use crate::diagnose::questions::Answer::*;
 
 pub(super) const PATTERNS: &[AnswerPattern] = &[
-    pattern("the-tick-fell-into-a-deployment-or-a-change-of-leader")
+    pattern("the-application-was-asleep-being-deployed-or-without-a-leader")
         .typical(&[OneTick, SomeTicks, NothingLogged, Deployed, Outage, Asleep])
         .plausible(&[SeveralInARow, Unfinished, LostLeadership, LoggedMissed, Crashed]),
     // The host stops an idle application, and its users may not know that.
-    pattern("the-tick-fell-into-a-deployment-or-a-change-of-leader")
+    pattern("the-application-was-asleep-being-deployed-or-without-a-leader")
         .typical(&[Hangfire, SomeTicks, SeveralInARow, RestartHelps, AllJobs, Outage, Asleep])
         .plausible(&[AllTicks, NoChange, NothingLogged])
         .unlikely_with(&[Spring, CronJob, Cron, Queue, Laravel]),

@@ -83,12 +83,6 @@ fn beside_editor(session: ExerciseSession, editor: AnyView, checks: AnyView) -> 
     .into_any()
 }
 
-#[cfg(feature = "ssr")]
-pub(super) fn changed_parts(data: ExerciseData) -> AnyView {
-    let session = ExerciseSession::new(data);
-    view! { <div id="h-parts"><ExerciseBar session /><Checks session /><ResultSection session /></div> }.into_any()
-}
-
 #[component]
 fn ExerciseBar(session: ExerciseSession) -> impl IntoView {
     let link = move |ExerciseLink { number, slug, title, is_passed, is_advanced }| {

@@ -1,7 +1,6 @@
 //! Shows the test runs ("nights") of the exercise `your-lock`. The results of the six graded ones appear as they finish.
 //! The ungraded ones appear after the learner has passed and has guessed their outcome.
 
-use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 
 use crate::homework::data::{Night, NightResult};
@@ -58,11 +57,7 @@ pub(super) fn graded(session: ExerciseSession) -> AnyView {
 /// A night with a run can be selected, and then shows its timeline.
 fn row(night: Night, result: Option<NightResult>, is_grading: bool, selected: RwSignal<Option<Night>>) -> AnyView {
     let status = match &result {
-        Some(result) => outcome::of_night(
-            night,
-            result.is_passed,
-            result.outcome.or((result.payments > 1).then_some(TickOutcome::Twice)),
-        ),
+        Some(result) => outcome::of_night(night, result.is_passed, result.outcome),
         None if is_grading => view! { <span class="oc fix-busy">"Waiting"</span> }.into_any(),
         None => view! { <span class="muted">"Not run"</span> }.into_any(),
     };

@@ -23,7 +23,6 @@ pub struct FinaleMainPage {
     pub is_reused: bool,
     /// How many nights are paid exactly once.
     pub score: usize,
-    #[serde(rename = "standing")]
     pub fix_status: FixStatus,
     pub headline: String,
     pub comment: String,
@@ -31,7 +30,6 @@ pub struct FinaleMainPage {
     pub hints: Vec<String>,
     pub has_more_hints: bool,
     /// Whether "Show me" has made the last change.
-    #[serde(rename = "is_shown")]
     pub is_change_by_show_me: bool,
     /// The question that a switch has asked, until it is answered.
     pub question: Option<QuestionLine>,
@@ -101,7 +99,6 @@ pub struct NightLine {
     pub path: String,
     pub status: NightStatus,
     /// The outcome before the last flip, if that was another one.
-    #[serde(rename = "was")]
     pub previous_outcome: Option<TickOutcome>,
     pub cause: Option<String>,
 }
@@ -126,7 +123,6 @@ pub struct NightPage {
     pub facts: Vec<(String, String)>,
     pub nights: Vec<NightLine>,
     pub shown: NightLine,
-    #[serde(rename = "show")]
     pub animation: Animation,
 }
 

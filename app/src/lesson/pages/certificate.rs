@@ -42,8 +42,6 @@ pub struct CertificateData {
 
 pub(super) fn main(data: &CertificateData) -> AnyView {
     let done_step_count = STEPS.iter().filter(|step| data.progress.is_step_done(step)).count();
-    let tasks = STEPS.iter().flat_map(|step| step.tasks.iter().filter(|task| data.progress.is_done(step.number, task)));
-    let done_task_count = tasks.count() + usize::from(data.progress.has_fixed_the_job());
     let passed_count = data.homework.passed();
     let summary_text = format!(
         "You completed {done_step_count} of {} steps of the guided lesson and {passed_count} of {} homework exercises, as of {} \
@@ -53,15 +51,18 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
         words::date(data.at_ms)
     );
     let homework = homework_section(&data.homework);
+    let mut sections: Vec<AnyView> =
+        STEPS.iter().zip(TAKEAWAYS).filter_map(|(step, takeaway)| step_section(step, takeaway, data)).collect();
+    sections.extend(finale_section(data));
+    let is_empty = sections.is_empty() && homework.is_none();
     let empty_notice =
         || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
     view! {
         <main id="main" class="plain cert">
             <h1>"What was proved"</h1>
             <p class="ink2">{summary_text}</p>
-            {(done_task_count == 0 && homework.is_none()).then(empty_notice)}
-            {STEPS.iter().zip(TAKEAWAYS).map(|(step, takeaway)| step_section(step, takeaway, data)).collect_view()}
-            {finale_section(data)}
+            {is_empty.then(empty_notice)}
+            {sections}
             {homework}
             <p class="muted">
                 "The verdict “No violation” applies only to the runs named here. Proofs that were imported from a file \
@@ -100,8 +101,27 @@ fn step_section(step: &LessonStep, takeaway: &'static str, data: &CertificateDat
         });
         Some(view! { <p>{text.title.clone()}</p> {proofs.collect_view()} }.into_any())
     });
+    let items = items.chain(other_proofs(step, data));
     let takeaway = if data.progress.is_step_done(step) { takeaway } else { "You have begun this step." };
     Some(section(format!("{}. {}", step.number, step.title()), takeaway, checklist(items)?))
+}
+
+/// The runs behind those proofs of the step that none of its tasks asks for.
+fn other_proofs(step: &LessonStep, data: &CertificateData) -> Option<AnyView> {
+    let prefix = format!("{}/", step.number);
+    let mut proofs = BTreeSet::new();
+    for (mark, proof) in &data.progress.proofs {
+        let Some((task, _)) = mark.strip_prefix(&prefix).and_then(|rest| rest.split_once('/')) else { continue };
+        if step.task(task).is_none() {
+            proofs.insert(proof);
+        }
+    }
+    if proofs.is_empty() {
+        return None;
+    }
+
+    let line = |proof| view! { <p class="ev num">{proof_source(data, proof, Check::Scenes)}</p> };
+    Some(view! { <p>"Other runs that you watched"</p> {proofs.into_iter().map(line).collect_view()} }.into_any())
 }
 
 fn finale_section(data: &CertificateData) -> Option<AnyView> {

@@ -8,9 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use course::lesson::legacy::MovedScene;
 use course::lesson::scene::ExpectedEnding;
-use course::lesson::{GLOSSARY, STEPS, legacy};
+use course::lesson::{GLOSSARY, STEPS};
 use film::SyncPoint;
 
 use super::read;
@@ -74,29 +73,8 @@ static PARSED_LESSON: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
         problems.extend(new_problems.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
         steps.insert(step.number, text);
     }
-    legacy::MOVED_SCENES.iter().for_each(|moved| _ = copy_to_former_step(&mut steps, moved));
     if problems.is_empty() { Ok(Lesson { steps, terms }) } else { Err(problems) }
 });
-
-/// Copies a scene into the step that it has left, as an extra that no menu offers.
-fn copy_to_former_step(steps: &mut BTreeMap<u8, StepText>, MovedScene { from, to }: &MovedScene) -> Option<()> {
-    let ((former_number, former_id), (current_number, current_id)) = (*from, *to);
-    let current_step = steps.get(&current_number)?;
-    let scene = SceneData {
-        id: former_id.to_owned(),
-        is_extra: true,
-        is_repeat: true,
-        ..current_step.scene(current_id)?.clone()
-    };
-    let sync_points = current_step.sync_points.get(current_id)?.clone();
-    let endings: Vec<_> = scene.runs.iter().filter_map(|run| current_step.endings.get_key_value(&run.script)).collect();
-    let endings: Vec<_> = endings.into_iter().map(|(script, ending)| (script.clone(), *ending)).collect();
-    let former_step = steps.get_mut(&former_number)?;
-    former_step.sync_points.insert(scene.id.clone(), sync_points);
-    former_step.endings.extend(endings);
-    former_step.page.scenes.push(scene);
-    Some(())
-}
 
 impl Lesson {
     /// Returns the parsed lesson, or the list of parse errors.
@@ -119,13 +97,11 @@ impl StepText {
     }
 
     pub fn scene(&self, id: &str) -> Option<&SceneData> {
-        let id = legacy::current_scene_id(self.page.step, id);
         self.page.scenes.iter().find(|scene| scene.id == id)
     }
 
     /// Finds the lesson scene that runs a scenario. `script` is the scenario's name.
     pub fn scene_of(&self, script: &str) -> Option<&SceneData> {
-        let script = legacy::current_run_name(script);
         self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.script == script))
     }
 

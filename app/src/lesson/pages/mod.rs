@@ -7,7 +7,7 @@
 //! | `minutes` | how long each scene takes, computed from its text |
 //! | [`short_route`] | the links from one scene of the short route to the next |
 //! | [`state`] | the learner's answers and proofs |
-//! | [`decision`] | what learners wrote on the last page in earlier releases |
+//! | [`decision`] | a decision in free text, on the last page |
 //! | `agenda`, [`step`], [`guide`], `glossary`, [`systems`], [`certificate`] | the pages |
 
 mod agenda;

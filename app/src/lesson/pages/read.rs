@@ -5,7 +5,7 @@
 use course::homework::exercises_of_step;
 use course::lesson::lease_choice::LeaseRun;
 use course::lesson::scene::ExpectedEnding;
-use course::lesson::{Check, LessonStep, legacy, scripts};
+use course::lesson::{Check, LessonStep, scripts};
 use film::{Animation, Film, PictureKind, SyncMoment, SyncPoint};
 use pulldown_cmark::{Event, Options, Parser};
 
@@ -214,15 +214,9 @@ impl<'a> StepParser<'a> {
 
     /// Parses an `:::activity` embed: a puzzle, matrix, editor or quiz task. The embed's id is the task's tab.
     fn activity(&mut self, step: &LessonStep, header: &str, body: &[&str]) {
-        let mut data = self.scene_block(step, header, body);
+        let data = self.scene_block(step, header, body);
         let activity = match step.task_of_tab(&data.id).map(|task| task.check) {
-            Some(Check::Puzzle(id)) => {
-                let earlier = step.task_of_tab(&data.id).and_then(|task| task.stepped_scene());
-                data.runs.extend(
-                    earlier.map(|scene| SceneRunData { script: scene.script.to_owned(), ..SceneRunData::default() }),
-                );
-                Activity::Puzzle(id.to_owned())
-            }
+            Some(Check::Puzzle(id)) => Activity::Puzzle(id.to_owned()),
             Some(Check::Matrix(_)) => Activity::Matrix,
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
@@ -281,14 +275,7 @@ impl<'a> StepParser<'a> {
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn scene_block(&mut self, step: &LessonStep, header: &str, body: &[&str]) -> SceneData {
         let [id, title, subtitle] = columns(header).map(str::to_owned);
-        let mut data = SceneData {
-            is_extra: step.is_extra(&id),
-            is_repeat: legacy::repeated_scene(step.number, &id).is_some(),
-            id,
-            title,
-            subtitle,
-            ..SceneData::default()
-        };
+        let mut data = SceneData { is_extra: step.is_extra(&id), id, title, subtitle, ..SceneData::default() };
         let mut story = Vec::new();
         for line in body {
             match line.split_at_checked(2) {

@@ -8,7 +8,7 @@ use crate::lesson::finale::NUMBER;
 use crate::lesson::scenes::data::StepProgress;
 
 /// Points to the logged event that shows that the learner reached a subgoal of a task.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProofEvent {
     pub run: String,
     /// The event's sequence number in the run's log.
@@ -25,8 +25,7 @@ pub struct LessonProgress {
 
 impl LessonProgress {
     pub fn proof(&self, step: u8, task: &str, mark: &str) -> Option<&ProofEvent> {
-        let key = format!("{step}/{task}/{mark}");
-        self.proofs.get(&key).or_else(|| self.proofs.get(course::lesson::legacy::former_mark(&key)?))
+        self.proofs.get(&format!("{step}/{task}/{mark}"))
     }
 
     /// Returns whether the learner has reached every subgoal of the task.
@@ -34,13 +33,13 @@ impl LessonProgress {
         task.marks.iter().all(|mark| self.proof(step, task.id, mark).is_some())
     }
 
-    /// Whether the learner has done the tasks that finish the step, or those that finished it in earlier releases.
     pub fn is_step_done(&self, step: &LessonStep) -> bool {
-        step.formerly_required.iter().chain([&step.required]).any(|tasks| self.count_done(step, tasks) == tasks.len())
+        self.count_done(step) == step.required.len() || self.proofs.contains_key(&step.finished_mark())
     }
 
-    fn count_done(&self, step: &LessonStep, tasks: &[&str]) -> usize {
-        tasks.iter().filter_map(|id| step.task(id)).filter(|task| self.is_done(step.number, task)).count()
+    /// How many of the tasks that finish the step are done.
+    fn count_done(&self, step: &LessonStep) -> usize {
+        step.required.iter().filter_map(|id| step.task(id)).filter(|task| self.is_done(step.number, task)).count()
     }
 
     pub fn has_fixed_the_job(&self) -> bool {
@@ -51,7 +50,7 @@ impl LessonProgress {
     pub fn steps(&self) -> Vec<StepProgress> {
         let steps = STEPS.iter().map(|step| {
             let (is_done, tasks) = (self.is_step_done(step), step.required.len());
-            let done = if is_done { tasks } else { self.count_done(step, step.required) };
+            let done = if is_done { tasks } else { self.count_done(step) };
             StepProgress { number: step.number, title: step.title().to_owned(), is_done, done, tasks }
         });
         let is_done = self.has_fixed_the_job();

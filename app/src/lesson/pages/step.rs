@@ -28,8 +28,3 @@ fn class_of(option: StageOption) -> &'static str {
         StageOption::MarkCriticalSection => "marks-critical-section",
     }
 }
-
-/// Renders a lesson step as an HTML fragment.
-pub fn fragment(page: ScenePage) -> String {
-    Owner::new().with(|| scenes(page).to_html())
-}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::{Check, SHORT_ROUTE, STEPS, finale, legacy, puzzle, scripts};
+use course::lesson::{Check, SHORT_ROUTE, STEPS, finale, puzzle, scripts};
 use film::PictureKind;
 
 use super::{Lesson, LessonProgress, ProofEvent, minutes, short_route};
@@ -121,34 +121,6 @@ fn the_lesson_keeps_the_learner_busy() {
     assert!(hands_on.split(|is| *is).all(|watched| watched.len() <= 3), "{hands_on:?}");
 }
 
-#[test]
-fn the_scenes_of_earlier_releases_keep_their_addresses() {
-    let steps = [
-        "one two checked key",
-        "both again next combined turn fleet",
-        "alone both orders atomic",
-        "clean rows reply request payment stores p",
-        "dies pause early release owner ends renew deploy p",
-        "lease claim key node race earlier calm four pause locks cut a version p partition lives gone split",
-        "green test kills a b c",
-        "token guards crash a c d p q t",
-    ];
-    for ((number, text), ids) in lesson().steps.iter().zip(steps) {
-        assert_eq!(ids.split(' ').find(|id| text.scene(id).is_none()), None, "step {number}");
-    }
-}
-
-#[test]
-fn an_extra_that_no_menu_offers_leads_to_a_main_scene() {
-    for (number, text) in &lesson().steps {
-        for scene in text.page.scenes.iter().filter(|scene| scene.is_repeat) {
-            let (step, id) = legacy::repeated_scene(*number, &scene.id).unwrap();
-            let main = Lesson::step(step).unwrap().scene(id).unwrap();
-            assert!(scene.is_extra && scene.profile.is_none() && !main.is_extra, "{}", scene.id);
-        }
-    }
-}
-
 fn main_scenes() -> impl Iterator<Item = &'static SceneData> {
     lesson().steps.values().flat_map(|text| &text.page.scenes).filter(|scene| !scene.is_extra)
 }
@@ -240,7 +212,7 @@ fn text_and_tasks_match() {
         for (task, rules) in text.tasks.iter().zip(step.tasks) {
             let name = format!("task {number}{}", task.id);
             let has_scene = step.scenes.iter().any(|scene| scene.marks().any(|(task, _)| task == rules.id));
-            assert!(has_scene || text.scene(rules.tab()).is_some(), "{name} has no tab");
+            assert!(has_scene || text.scene(rules.tab).is_some(), "{name} has no tab");
             // Scripted scenes need no hints, and puzzles bring their own.
             let needs_hints = matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::LearnerTest(_));
             assert!(rules.hints.iter().all(|key| task.hints(key).is_some() == needs_hints), "hints of {name}");

@@ -25,7 +25,6 @@ pub struct ScenePage {
     pub exercises: Vec<RelatedExercise>,
     /// One link for each of the step's scenes on the short route. Empty unless the learner has come by that route.
     pub shortcuts: Vec<ShortRouteLink>,
-    #[serde(rename = "learned")]
     pub learner: LearnerState,
 }
 
@@ -63,26 +62,19 @@ pub struct SceneData {
     /// The story that leads into the scene, as HTML.
     pub html: String,
     /// The label of the button that injects the fault, if the scene stops for that click and not for a question.
-    #[serde(rename = "strike")]
     pub strike_label: Option<String>,
     /// The switch that the scene offers once the learner has seen the job without it.
     pub switch: Option<SceneSwitch>,
     /// The stage marks each line of code that contains one of these as new.
-    #[serde(rename = "added")]
     pub added_code: Vec<String>,
     /// The id of an extra that the conclusion offers, and the label of its button.
-    #[serde(rename = "sequel")]
     pub follow_up: Option<(String, String)>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
-    /// Whether this extra repeats a main scene, so that no menu offers it.
-    pub is_repeat: bool,
     pub prediction: Option<Question>,
     /// The question at which the scene stops.
-    #[serde(rename = "key")]
     pub key_question: Option<Question>,
     /// The part of the stage that `key_question` is about.
-    #[serde(rename = "look")]
     pub highlighted: Option<StageElement>,
     pub runs: Vec<SceneRunData>,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
@@ -131,7 +123,6 @@ pub enum Activity {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SceneRunData {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
-    #[serde(rename = "stage")]
     pub script: String,
     pub label: String,
     /// The explanation of this run's result, as HTML. May be empty.
@@ -179,7 +170,6 @@ pub struct LearnerState {
     /// The ids of the scenes and activities that the learner has completed.
     pub complete: BTreeSet<String>,
     /// The frames that the learner may see so far. Before a run, only its opening frame.
-    #[serde(rename = "show")]
     pub animation: Animation,
     pub run: Option<OpenRun>,
     /// Whether the selected puzzle shows a solution, and not the learner's own moves.
@@ -210,8 +200,6 @@ pub struct StepProgress {
 pub struct Hints {
     /// Three hints as HTML, from a vague nudge to the exact solution.
     pub texts: [String; 3],
-    /// Always false, because a puzzle reports its own dead ends. Earlier releases had this field.
-    pub is_too_late: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -227,7 +215,6 @@ pub struct OpenRun {
     /// The id of the first run. Forms use it to name all of them.
     pub id: String,
     /// The scenario name of the first run.
-    #[serde(rename = "stage")]
     pub script: String,
     /// The id of each run, in the order of the animation's tracks.
     pub runs: Vec<String>,
@@ -272,9 +259,7 @@ pub enum EditorRunState {
     NotRun,
     /// The scenario was rejected without being run. Contains the reason.
     Refused(String),
-    #[serde(rename = "Runs")]
     Running,
-    #[serde(rename = "Over")]
     Finished {
         /// The exit status that `aegis run` would return for this scenario.
         exit: u8,

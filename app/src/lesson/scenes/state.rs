@@ -93,7 +93,7 @@ impl SceneState {
         learner.run.as_ref().is_some_and(|run| learner.result_of(&run.id).is_some())
     }
 
-    /// Whether the learner has finished this step, in this release or in an earlier one.
+    /// Whether the learner has finished this step.
     pub(crate) fn is_complete(self) -> bool {
         self.page(|page| self.learner.read().steps.iter().any(|step| step.number == page.step && step.is_done))
     }
@@ -108,13 +108,6 @@ impl SceneState {
                 .find(|run| run.script == open_run.script && open_run.runs.len() < scene.runs.len())
                 .cloned()
         })
-    }
-
-    /// Whether the learner watches a result that only an earlier release could have played.
-    pub(crate) fn shows_retired_run(self) -> bool {
-        let learner = self.learner.read();
-        let stored = learner.run.as_ref().and_then(|run| learner.result_of(&run.id));
-        stored.is_some_and(|(script, _)| self.scene(|scene| scene.runs.iter().all(|run| run.script != *script)))
     }
 
     pub(crate) fn phase(self) -> ScenePhase {

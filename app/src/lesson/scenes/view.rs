@@ -58,9 +58,7 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
             state.remote.send(fields);
         }
     };
-    // A puzzle's tab has a run only while it replays the result of an earlier release.
-    let open_puzzle =
-        move || state.scene(|scene| scene.puzzle().map(str::to_owned)).filter(|_| state.status().is_none());
+    let open_puzzle = move || state.scene(|scene| scene.puzzle().map(str::to_owned));
     let below_story = move |puzzle: Option<String>| match puzzle {
         Some(id) => puzzle::puzzle(state, &id),
         None => view! { {picture::picture(state)} <Dock /> }.into_any(),

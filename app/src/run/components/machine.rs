@@ -60,7 +60,7 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
     reactive(move || strategy.get().and_then(strategy::info).map(machine))
 }
 
-/// Renders the state machine as of the end of `events`, for the HTTP API. Returns an empty string if the run has no
+/// Renders the state machine as of the end of `events`, without a browser. Returns an empty string if the run has no
 /// replica or its strategy is unknown.
 #[cfg(feature = "ssr")]
 pub fn html<'a>(events: impl IntoIterator<Item = &'a Event>, schedule: &str, chosen: &str) -> String {

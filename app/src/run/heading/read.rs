@@ -20,7 +20,7 @@ impl RunHeading {
     pub fn of(log: &[Event], run: &RunProjection) -> RunHeading {
         let back_link = log.first().and_then(origin_page).unwrap_or_else(|| pair("/runs", "All runs"));
         let base = RunHeading { back_link, facts: Vec::new(), subject: Subject::Jobs, advice: None };
-        if let Some(night) = log.first().and_then(night_of).filter(|_| your_lock::nights::is_current(&run.setup)) {
+        if let Some(night) = log.first().and_then(night_of) {
             return base.with_night(log, run, night);
         }
         if let Some(history) = History::of(log) {
@@ -85,7 +85,7 @@ impl RunHeading {
         let advice = scheduler_rules::advice::remedy(&verdict, "");
         let subject = Subject::Application {
             result: Box::new(AppResult::of(&verdict)),
-            strikes: super::strikes::labels(log, run, history, &verdict),
+            strikes: super::strikes::labels(history, &verdict),
             worst_tick_ms: verdict.worst_tick,
             headline: verdict.sentences.first().cloned(),
             ticks: verdict.ticks,

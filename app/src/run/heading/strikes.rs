@@ -3,19 +3,11 @@
 //! A *strike* is one injection of the fault. Each strike gets a label on the tick that it hit.
 
 use domain::application::{AppPhase, Strike, Trial};
-use domain::event::{Event, Kind};
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::{AppVerdict, StrikeResult};
 
-use crate::run::state::RunProjection;
-
 /// The planned time of each tick that was struck, with its label.
-pub(super) fn labels(
-    log: &[Event],
-    run: &RunProjection,
-    history: &History,
-    verdict: &AppVerdict,
-) -> Vec<(i64, String)> {
+pub(super) fn labels(history: &History, verdict: &AppVerdict) -> Vec<(i64, String)> {
     let tick_times = || verdict.ticks.iter().map(|tick| tick.slot.fire_ms);
     // The tick of a strike is an estimate if the job does not follow the clock.
     let labelled_tick = |result: &StrikeResult| {
@@ -25,16 +17,7 @@ pub(super) fn labels(
         let strike = result.strike.as_ref()?;
         Some((tick_ms, label(history.trial, strike, result.replica.as_deref())?))
     };
-    if verdict.strikes.iter().any(|result| result.strike.is_some()) {
-        return verdict.strikes.iter().filter_map(labelled_tick).collect();
-    }
-    // The log of an earlier release has one fault, and names no strike.
-    Vec::from_iter(log.iter().find_map(|event| {
-        let Kind::FaultBegan { what, .. } = &event.kind else { return None };
-        let at_ms = run.wall_ms.saturating_add_unsigned(event.at_us.saturating_sub(run.origin_us) / 1000);
-        let tick_ms = tick_times().rfind(|ms| *ms <= at_ms)?;
-        Some((tick_ms, label(history.trial, &Strike::InJob, what.replica())?))
-    }))
+    verdict.strikes.iter().filter_map(labelled_tick).collect()
 }
 
 fn label(trial: Trial, strike: &Strike, replica: Option<&str>) -> Option<String> {

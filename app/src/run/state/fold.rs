@@ -89,7 +89,7 @@ impl RunProjection {
                 self.title.clone_from(title);
                 self.origin_us = at_us;
                 self.incident = Incident::named(name);
-                self.is_lab = domain::event::is_lab_run(name, tag.as_deref(), *is_live);
+                self.is_lab = tag.is_none() && *is_live == Some(true);
                 self.wall_ms = *wall_ms;
                 self.apply_initial_setup(at_us, setup, catalog);
             }
@@ -108,13 +108,6 @@ impl RunProjection {
             Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
             Kind::StepBegan { step, action } => {
                 (self.steps, self.step_seq) = (self.steps.max(*step), event.seq);
-                if *action == Action::Reset && self.judge.restarted_us() == at_us {
-                    self.undone_seq = event.seq;
-
-                    self.recent = Default::default();
-                    self.command_log = Default::default();
-                    self.tables.audit.clear();
-                }
                 if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
                     for name in names {
                         if let Some(replica) = self.replicas.get_mut(name) {

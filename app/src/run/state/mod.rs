@@ -124,9 +124,9 @@ impl RunProjection {
 
     /// The violations and metrics since the last Undo.
     pub fn verdict(&self) -> &Verdict {
-        self.verdict.get_or_init(|| match (self.ended, self.judge.restarted_us()) {
-            (Some(_), 0) => self.judge.verdict(),
-            (_, since_us) => self.judge.verdict_since(since_us, since_us),
+        self.verdict.get_or_init(|| match self.ended {
+            Some(_) => self.judge.verdict(),
+            None => self.judge.verdict_since(0, 0),
         })
     }
 

@@ -93,8 +93,6 @@ pub struct AttemptView {
     /// Whether it has sent a request for the lock.
     pub has_asked: bool,
     pub gate: Option<Gate>,
-    /// The command or effect that the attempt will send when it continues from its gate.
-    pub next_command: String,
 }
 
 impl Deref for AttemptView {
@@ -116,7 +114,6 @@ impl AttemptView {
             machine: String::new(),
             has_asked: false,
             gate: None,
-            next_command: String::new(),
         }
     }
 
@@ -125,10 +122,7 @@ impl AttemptView {
         match &event.kind {
             Kind::SlotTaken { slot, lock, .. } => (self.slot, self.lock) = (slot.clone(), lock.clone()),
             Kind::Strategy { to, .. } => self.machine.clone_from(to),
-            Kind::GateReached { gate, text, params, .. } => {
-                self.gate = Some(gate.clone());
-                self.next_command = super::view::rows::command(text, params);
-            }
+            Kind::GateReached { gate, .. } => self.gate = Some(gate.clone()),
             Kind::GatePassed { .. } => self.gate = None,
             Kind::Sent { command, .. } => self.has_asked |= command.name == CommandName::Acquire,
             _ => {}

@@ -10,7 +10,6 @@ pub fn with_note(sql: &str, note: &str) -> String {
     format!("{sql}{NOTE_SEPARATOR}{note}")
 }
 
-/// `None` for the statements in logs and files of earlier releases.
 pub fn note(sql: &str) -> Option<&str> {
     sql.split_once(NOTE_SEPARATOR).map(|(_, note)| note)
 }

@@ -190,9 +190,10 @@ impl LearnerTest {
         ];
         let steps: String = steps.into_iter().flatten().map(|step| format!("[[step]]\n{step}\n")).collect();
         format!(
-            "name = \"my-test\"\ntitle = \"{assertion}\"\n\n{steps}\n[expect]\n{expectation}\n\n\
+            "version = {version}\nname = \"my-test\"\ntitle = \"{assertion}\"\n\n{steps}\n[expect]\n{expectation}\n\n\
              [setup]\nstrategy = \"{strategy}\"\nlease_ms = 600000\nstore_timeout_ms = 2000\nstart_time = \"{TICK}\"\n\n\
              {slow_job}[[schedule]]\nname = \"{SCHEDULE}\"\ncron = \"{CRON}\"\n",
+            version = domain::format::VERSION,
             assertion = self.assertion.text,
             expectation = self.assertion.value.expectation,
             strategy = self.bug.value,

@@ -20,7 +20,6 @@
 //! | [`times`] | the runs that try the user's own lock times |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
 //! | [`minutes`] | how long a learner needs for a text and its clicks |
-//! | [`legacy`] | the names that earlier releases have stored, and that the lesson no longer uses |
 //! | `step1` … | one step: `text.md`, its tasks, and the scenario files that it opens |
 //!
 //! To add a step, create its folder, declare its module here, and list it in [`STEPS`].
@@ -32,7 +31,6 @@ mod film_tests;
 pub mod finale;
 pub mod learner_test;
 pub mod lease_choice;
-pub mod legacy;
 pub mod minutes;
 pub mod puzzle;
 pub mod record;
@@ -80,8 +78,6 @@ pub struct LessonStep {
     pub tasks: &'static [Task],
     /// The ids of the tasks that finish the step. The others are extras.
     pub required: &'static [&'static str],
-    /// The tasks that finished the step in earlier releases. A learner who has done one of these lists stays finished.
-    pub formerly_required: &'static [&'static [&'static str]],
     /// The situations that the learner runs in this step. The page also has a tab for each task that needs no run.
     pub scenes: &'static [Scene],
     pub stage: &'static [StageOption],
@@ -99,6 +95,8 @@ pub enum StageOption {
 pub struct Task {
     /// The letter that identifies the task within its lesson step.
     pub id: &'static str,
+    /// The id of the tab on which the learner does this task, if that is an activity.
+    pub tab: &'static str,
     /// The names of the task's subgoals. The learner must reach each subgoal once. The names are stored with the
     /// learner's progress.
     pub marks: &'static [&'static str],
@@ -218,21 +216,15 @@ pub fn step(number: u8) -> Option<&'static LessonStep> {
 impl Task {
     /// A task that is done when the learner has seen scenes that prove these marks.
     const fn of_scenes(id: &'static str, marks: &'static [&'static str]) -> Task {
-        Task { id, marks, hints: &[], check: Check::Scenes }
+        Task { id, tab: id, marks, hints: &[], check: Check::Scenes }
     }
 
     const fn of_puzzle(id: &'static str, puzzle: &'static str) -> Task {
-        Task { id, marks: DONE_ONLY, hints: &[], check: Check::Puzzle(puzzle) }
+        Task { id, tab: id, marks: DONE_ONLY, hints: &[], check: Check::Puzzle(puzzle) }
     }
 
-    /// The id of the tab on which the learner does this task, if that is an activity.
-    pub fn tab(&self) -> &'static str {
-        self.stepped_scene().map_or(self.id, |scene| scene.id)
-    }
-
-    /// The scene of earlier releases that this task's puzzle stands for.
-    pub fn stepped_scene(&self) -> Option<&'static legacy::SteppedScene> {
-        legacy::STEPPED_SCENES.iter().find(|scene| matches!(self.check, Check::Puzzle(id) if id == scene.puzzle))
+    const fn on_tab(self, tab: &'static str) -> Task {
+        Task { tab, ..self }
     }
 }
 
@@ -242,13 +234,18 @@ impl LessonStep {
         self.text.lines().next().and_then(|line| line.strip_prefix("# ")).unwrap_or_default()
     }
 
+    /// With a proof of this mark, the step counts as finished whichever of its tasks are done.
+    pub fn finished_mark(&self) -> String {
+        format!("{}/finished", self.number)
+    }
+
     pub fn task(&self, id: &str) -> Option<&'static Task> {
         self.tasks.iter().find(|task| task.id == id)
     }
 
     /// The task of the activity on this tab.
     pub fn task_of_tab(&self, tab: &str) -> Option<&'static Task> {
-        self.tasks.iter().find(|task| task.tab() == tab)
+        self.tasks.iter().find(|task| task.tab == tab)
     }
 
     /// Whether a scene or activity is a side trip, which does not count for finishing the step.

@@ -69,28 +69,20 @@ pub fn find(name: &str) -> Option<Scenario> {
 }
 
 /// The files that play an incident.
-const INCIDENTS: [(&str, Incident); 11] = [
+const INCIDENTS: [(&str, Incident); 7] = [
     ("both", Incident::WakeTogether),
     ("m1", Incident::WakeTogether),
     ("meet", Incident::WakeTogether),
     ("race-both", Incident::WakeTogether),
     ("m2", Incident::LateTimer),
-    ("long-job", Incident::LongJob),
-    ("holder-dies", Incident::CrashBeforePaying),
-    ("race-before", Incident::CrashBeforePaying),
     ("race-after", Incident::CrashAfterPaying),
     ("pause-at-effect", Incident::LongPause),
-    ("lost-reply", Incident::LostReply),
 ];
 
-/// The files whose script hands out an unfinished tick again, as a retry would, or did so in runs that are still stored.
-const RETRYING_FILES: [&str; 14] = [
+/// The files whose script hands out an unfinished tick again, as a retry would.
+const RETRYING_FILES: [&str; 10] = [
     "lost-answer",
     "split-retry",
-    "long-job",
-    "long-job-renewed",
-    "holder-dies",
-    "race-before",
     "race-after",
     "pause-at-effect",
     "pause-at-enter",
@@ -182,11 +174,11 @@ mod tests {
 
     #[test]
     fn a_script_name_can_override_strategy_and_guard() {
-        let plain = find("alone").unwrap();
-        let other = find("alone@pg-lease/no-owner-check+unique-slot").unwrap();
+        let plain = find("both").unwrap();
+        let other = find("both@pg-lease/no-owner-check+unique-slot").unwrap();
         assert_eq!(other.setup.strategy.to_string(), "pg-lease/no-owner-check");
         assert_eq!(other.setup.guard, [Guard::UniqueSlot]);
         assert_eq!((plain.steps, plain.setup.replicas), (other.steps, other.setup.replicas));
-        assert!(find("alone@no-such-lock").is_none() && find("no-such-file").is_none());
+        assert!(find("both@no-such-lock").is_none() && find("no-such-file").is_none());
     }
 }

@@ -23,8 +23,7 @@ fn task_ids_are_unique_within_a_step() {
 #[test]
 fn the_steps_name_their_own_tasks() {
     for step in STEPS {
-        let mut named = step.required.iter().chain(step.formerly_required.iter().copied().flatten());
-        assert!(named.all(|id| step.task(id).is_some()), "step {}", step.number);
+        assert!(step.required.iter().all(|id| step.task(id).is_some()), "step {}", step.number);
         for (task, mark) in step.scenes.iter().flat_map(Scene::marks) {
             assert!(step.task(task).unwrap().marks.contains(&mark), "{}/{task}/{mark}", step.number);
         }

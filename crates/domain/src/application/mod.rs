@@ -91,7 +91,7 @@ pub enum Note {
         attempt: AttemptId,
         naming: TickNaming,
         has_idempotency_key: bool,
-        /// A number that stands for the job's idempotency key. Older logs lack it.
+        /// A number that stands for the job's idempotency key.
         #[serde(rename = "key_number", default, skip_serializing_if = "Option::is_none")]
         idempotency_key_id: Option<usize>,
     },

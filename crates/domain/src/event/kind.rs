@@ -36,7 +36,7 @@ pub enum Kind {
         wall_ms: i64,
         setup: Box<Setup>,
         catalog: Vec<Schedule>,
-        /// Whether the run is a live session. Logs up to format version 4 do not say, and have no `undone` either.
+        /// Whether the run is a live session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         is_live: Option<bool>,
     },
@@ -195,7 +195,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         lock: LockName,
-        #[serde(flatten, deserialize_with = "crate::command::deserialize_with_binding")]
+        #[serde(flatten)]
         command: StoreCommand,
     },
     /// A command was answered, or timed out.

@@ -25,7 +25,7 @@ pub use fault::Fault;
 pub use kind::{CloseReason, EndReason, Kind};
 pub use problem::{Blame, Problem};
 pub use process::{ProcessName, ProcessState};
-pub use run_kind::{RunKind, is_lab_run};
+pub use run_kind::RunKind;
 pub use source::Source;
 pub use why::{LoggedWhy, Why};
 

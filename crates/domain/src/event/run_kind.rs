@@ -1,12 +1,5 @@
 //! What started a run. The log stores it as the first part of the run's tag, as in `homework/release/expired`.
 
-use crate::incident::Incident;
-
-/// Whether a run was played in the lab. If its log is too old to say whether it was live, its name has to tell.
-pub fn is_lab_run(name: &str, tag: Option<&str>, is_live: Option<bool>) -> bool {
-    tag.is_none() && is_live.unwrap_or_else(|| name == "live" || Incident::named(name).is_some())
-}
-
 /// The part of the product that started a run. Runs of the lab, of scenario files and of applications have no tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]

@@ -5,10 +5,9 @@ use std::fmt;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Defines [`Why`]. A variant's first text is its wording in the log. The others are older wordings, which stored logs
-/// and scenario files may still contain: when you reword a reason, keep the old text there.
+/// Defines [`Why`], with the text that stands for each variant in the log.
 macro_rules! reasons {
-    ($($name:ident = $text:literal $(| $former:literal)*,)*) => {
+    ($($name:ident = $text:literal,)*) => {
         /// A reason that a replica reports.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, BorshSerialize, BorshDeserialize)]
         pub enum Why {
@@ -24,7 +23,7 @@ macro_rules! reasons {
         impl From<String> for LoggedWhy {
             fn from(text: String) -> LoggedWhy {
                 match text.as_str() {
-                    $($text $(| $former)* => LoggedWhy::Known(Why::$name),)*
+                    $($text => LoggedWhy::Known(Why::$name),)*
                     _ => LoggedWhy::Other(text),
                 }
             }
@@ -42,16 +41,15 @@ reasons! {
     Cancelled = "cancelled",
     NotCommitted = "not committed",
     CommitUnanswered = "commit unanswered",
-    GrantExpired = "grant expired" | "grant over",
-    ExpiredBeforeEntering = "grant expired before entering" | "grant over before entering",
+    GrantExpired = "grant expired",
+    ExpiredBeforeEntering = "grant expired before entering",
     GrantedTooLate = "granted too late",
     ClaimedTooLate = "claimed too late",
-    LockLost = "lock lost" | "the store says: not yours",
-    SessionLost = "connection lost, which ended the lock" | "session lost, and the lock with it",
-    Missed = "missed: the replica was stopped, or its clock was set ahead"
-        | "missed: the replica stood still, or its clock was set ahead",
+    LockLost = "lock lost",
+    SessionLost = "connection lost, which ended the lock",
+    Missed = "missed: the replica was stopped, or its clock was set ahead",
     StillRunning = "previous slot still running",
-    AnotherAttempt = "another attempt is running" | "another attempt is under way",
+    AnotherAttempt = "another attempt is running",
     Busy = "busy",
     NoQuorum = "no quorum",
     NotLeader = "not the leader",
@@ -63,23 +61,20 @@ reasons! {
     Refused = "the store refused",
     AdapterError = "the adapter reported an error",
     NoRow = "no row",
-    NotReplicated = "the lock was not replicated" | "no replica has it",
-    InvalidEntry = "the queue entry is not a valid slot id" | "the queue's entry is not a slot",
-    LeaseExpired = "the lease expired while waiting for the lock" | "its lease ended before its turn",
-    SessionExpired = "the session expired while waiting for the lock" | "its session ended before its turn",
-    ClaimFailed = "the claim got no reply and did not take effect"
-        | "no answer, and not ours" | "no answer, and the claim failed",
-    InDoubt = "the effect may have been sent, so the slot is not run again"
-        | "in doubt: never run again" | "in doubt: the slot never runs again",
-    UnhandledError = "an unhandled error stopped the scheduler"
-        | "an error that nobody handles: the loop is dead" | "unhandled error: the loop has ended",
-    LoopEnded = "the loop has ended" | "the loop is dead",
+    NotReplicated = "the lock was not replicated",
+    InvalidEntry = "the queue entry is not a valid slot id",
+    LeaseExpired = "the lease expired while waiting for the lock",
+    SessionExpired = "the session expired while waiting for the lock",
+    ClaimFailed = "the claim got no reply and did not take effect",
+    InDoubt = "the effect may have been sent, so the slot is not run again",
+    UnhandledError = "an unhandled error stopped the scheduler",
+    LoopEnded = "the loop has ended",
     NoEpoch = "no epoch",
     Overtaken = "overtaken by a newer epoch",
     RowOvertaken = "overtaken",
     EpochNotPublished = "the epoch was not published",
     RowEpochNotPublished = "epoch not published",
-    FenceNotPublished = "the fencing token could not be published" | "the fence could not be published",
+    FenceNotPublished = "the fencing token could not be published",
     NotNeeded = "no longer needed",
 }
 

@@ -10,7 +10,7 @@ use super::FactsView;
 use super::facts::AttemptFacts;
 use crate::action::Direction;
 use crate::event::{Fault, ProcessName};
-use crate::ids::{AttemptId, Endpoint, Slot};
+use crate::ids::{Endpoint, Slot};
 use crate::incident::Incident;
 use crate::log_model::FaultSpan;
 use crate::machine::Outcome;
@@ -53,11 +53,11 @@ type Holders<'a> = BTreeMap<(&'a str, u64), &'a AttemptFacts>;
 
 /// Lists the kinds of disturbances that the run had: each kind once, in the order of its first occurrence.
 pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
-    let holders: Holders = attempts_in_force(view)
+    let holders: Holders = view
+        .attempts()
         .filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt)))
         .collect();
-    let since_us = view.attempts_since_us.max(view.facts.timing.restarted_us);
-    let faults = view.facts.faults.iter().filter(|span| span.began.at_us >= since_us);
+    let faults = view.facts.faults.iter().filter(|span| span.began.at_us >= view.attempts_since_us);
     let mut timed_disturbances: Vec<_> =
         faults.map(|span| (span.began.at_us, classify_fault(view, &holders, span))).collect();
     let is_long_job = |attempt: &AttemptFacts| {
@@ -80,11 +80,6 @@ pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
         }
     }
     kinds
-}
-
-/// The attempts that were not undone.
-fn attempts_in_force<'a>(view: &FactsView<'a>) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
-    view.attempts().filter(|(_, attempt)| attempt.began_us >= view.facts.timing.restarted_us)
 }
 
 /// Whether a holder stood still for a whole lease, as it does when a learner lets the lease run out.
@@ -135,7 +130,7 @@ fn classify_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Dist
 /// Whether a replica got to a tick that another had already finished.
 fn has_late_timer(view: &FactsView) -> bool {
     let mut first_finished_us: BTreeMap<&Slot, u64> = BTreeMap::new();
-    for (_, attempt) in attempts_in_force(view) {
+    for (_, attempt) in view.attempts() {
         if let (Some(slot), Some((Outcome::Executed, at))) = (&attempt.slot, attempt.finished) {
             first_finished_us
                 .entry(slot)
@@ -143,7 +138,7 @@ fn has_late_timer(view: &FactsView) -> bool {
                 .or_insert(at.at_us);
         }
     }
-    attempts_in_force(view).any(|(_, attempt)| {
+    view.attempts().any(|(_, attempt)| {
         let first_us = attempt.slot.as_ref().and_then(|slot| first_finished_us.get(slot));
         first_us.is_some_and(|first_us| *first_us < attempt.held_us().unwrap_or(attempt.began_us))
     })

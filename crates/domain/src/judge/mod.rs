@@ -46,9 +46,9 @@ use facts::{AttemptFacts, Facts};
 pub use job::Job;
 use overlap::OpenSections;
 
-/// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
-/// verdicts of earlier versions are computed again.
-pub const VERSION: i32 = 9;
+/// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that stored
+/// verdicts are computed again.
+pub const VERSION: i32 = 10;
 
 /// Computes a verdict from a run's events, which are pushed one by one. Clone it to keep a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -78,9 +78,9 @@ impl Judge {
         self.verdict_of(FactsView::new(&self.facts, attempts_since_us, findings_since_us), OpenSections::UntilNow)
     }
 
-    /// The foreign releases and the takeovers, with skips, of [`Judge::verdict_since`]. They cost far less than the rest.
-    pub fn lock_findings_since(&self, since_us: u64) -> (Vec<Finding>, Vec<Option<u64>>) {
-        let view = FactsView::new(&self.facts, since_us, since_us);
+    /// The foreign releases and the takeovers, with skips, of the verdict. They cost far less than the rest.
+    pub fn lock_findings(&self) -> (Vec<Finding>, Vec<Option<u64>>) {
+        let view = FactsView::new(&self.facts, 0, 0);
         (foreign::find(&view), view.takeovers_with_skips_ms())
     }
 
@@ -113,11 +113,6 @@ impl Judge {
         later.now_us = later.now_us.saturating_add(outcomes::GRACE_US);
         let open_slots = |facts| outcomes::slots_without_effect(&FactsView::new(facts, 0, 0)).1;
         (open_slots(&later) != open_slots(&self.facts)).then_some(later.now_us)
-    }
-
-    /// When a move was last undone in a log that has a `reset` in the place of `undone`, or else 0.
-    pub fn restarted_us(&self) -> u64 {
-        self.facts.timing.restarted_us
     }
 
     /// The time between two moments of the log, with the time that was skipped in between.

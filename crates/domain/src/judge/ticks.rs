@@ -55,7 +55,6 @@ pub(super) fn judge(facts: &Facts, verdict: &Verdict) -> Vec<TickResult> {
     for (slot, note) in notes_from_findings(facts, verdict) {
         ticks.entry(slot).and_modify(|tick| _ = tick.notes.insert(note));
     }
-    ticks.retain(|slot, tick| tick.due_us(facts, slot).is_none_or(|due_us| due_us >= facts.timing.restarted_us));
     let mut results: Vec<TickResult> = ticks.into_iter().map(|(slot, tick)| tick.into_result(facts, slot)).collect();
     results.sort_by_key(|result| result.slot.fire_ms);
     results

@@ -4,10 +4,10 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 use crate::action::Action;
 use crate::application::{Note, Trial};
-use crate::event::{Event, Kind, Source, is_lab_run};
+use crate::event::{Event, Kind, Source};
 use crate::ids::Slot;
 use crate::item;
-use crate::setup::{Gated, Setup};
+use crate::setup::Setup;
 
 /// The times of an undisturbed attempt, from the settings with which it began.
 #[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -27,10 +27,6 @@ pub(super) struct Timing {
     skips: Vec<TimeSkip>,
     /// When the scripted clock was set, and to which time.
     scripted_clock_changes: Vec<(u64, i64)>,
-    /// Logs up to format version 4 have no `undone`. In their live sessions with gates, a `reset` stands for it.
-    undoes_by_reset: bool,
-    /// The time of the last such reset. The ticks and faults before it were taken back.
-    pub restarted_us: u64,
 }
 
 /// An `elapse` step, or repeated time, which has no step.
@@ -45,11 +41,9 @@ struct TimeSkip {
 impl Timing {
     pub fn apply(&mut self, event: &Event) {
         match &event.kind {
-            Kind::Began { setup, name, tag, is_live, .. } => {
-                self.setup.clone_from(setup);
-                self.undoes_by_reset = is_live.is_none() && (tag.is_some() || is_lab_run(name, None, None));
+            Kind::Began { setup, .. } | Kind::Set { setup, .. } | Kind::Undone { setup, .. } => {
+                self.setup.clone_from(setup)
             }
-            Kind::Set { setup, .. } | Kind::Undone { setup, .. } => self.setup.clone_from(setup),
             Kind::TimeSet { time_ms } if event.source == Source::Runner => {
                 self.scripted_clock_changes.push((event.at_us, *time_ms))
             }
@@ -57,9 +51,6 @@ impl Timing {
             Kind::Application { note: Note::Trial { trial } } => self.trial = Some(*trial),
             Kind::StepBegan { step, action: Action::Elapse { ms } } => self.record_skip(Some(*step), event.at_us, *ms),
             Kind::TimeRepeated { ms } => self.record_skip(None, event.at_us, *ms),
-            Kind::StepBegan { action: Action::Reset, .. } if self.setup.gated != Gated::No && self.undoes_by_reset => {
-                self.restarted_us = event.at_us
-            }
             Kind::StepEnded { step, problem: Some(_) } => _ = self.skips.pop_if(|skip| skip.step == Some(*step)),
             _ => {}
         }

@@ -62,7 +62,9 @@ fn start_remedy(error: &std::io::Error) -> &'static str {
         Some(Errno::EACCES) => {
             ". Make it executable with `chmod +x`, or name its interpreter, as in `python3 adapter.py`"
         }
-        Some(Errno::ENOEXEC) => ". The file's first bytes must be `#!`, with no byte order mark. Or name its interpreter, as in `python3 adapter.py`",
+        Some(Errno::ENOEXEC) => {
+            ". The file's first bytes must be `#!`, with no byte order mark. Or name its interpreter, as in `python3 adapter.py`"
+        }
         _ => "",
     }
 }

@@ -6,16 +6,17 @@ use std::sync::Arc;
 
 use domain::catalog::MAX_SCHEDULES;
 use domain::event::{Event, Kind};
+use domain::format::{self, NewerFormat};
 use domain::judge::{Judge, Verdict};
 use domain::setup::Setup;
 use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 use super::log::RunId;
-use crate::text::JsonError;
+use crate::text::{JsonError, from_json};
 
-/// The version of the file format. No other version can be read.
-pub const FORMAT: &str = "aegis-run/1";
+/// The field `format` is this text, followed by the format version.
+const FORMAT_PREFIX: &str = "aegis-run/";
 
 /// The highest event timestamp that an import accepts, in microseconds (more than a century).
 const MAX_TIMESTAMP_US: u64 = 1 << 52;
@@ -34,7 +35,7 @@ const MAX_TEXT_CHARS: usize = 200;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Export {
-    /// The version of the file format. Must equal [`FORMAT`].
+    /// Such as `aegis-run/9`.
     pub format: String,
     /// The scenario that was run. For a live session, it is reconstructed from the log.
     pub scenario: Scenario,
@@ -48,8 +49,10 @@ pub struct Export {
 pub enum ImportError {
     #[error("the file is not an exported run, because {0}. Export the run from its page, or with `aegis run --record`")]
     Shape(#[from] JsonError),
-    #[error("this run has the file format {0:?}, but only {FORMAT:?} can be read")]
-    Format(String),
+    #[error("the file is not an exported run, because its `format` is not {FORMAT_PREFIX} and a number")]
+    Format,
+    #[error(transparent)]
+    Newer(#[from] NewerFormat),
     #[error("the event log of this run is invalid: {0}")]
     Log(&'static str),
 }
@@ -57,7 +60,7 @@ pub enum ImportError {
 impl Export {
     pub fn new(scenario: Scenario, events: Vec<Arc<Event>>) -> Export {
         let verdict = judged(&events);
-        Export { format: FORMAT.to_owned(), scenario, events, verdict }
+        Export { format: format!("{FORMAT_PREFIX}{}", format::VERSION), scenario, events, verdict }
     }
 
     pub fn to_json(&self) -> Result<String, serde_json::Error> {
@@ -66,10 +69,18 @@ impl Export {
 
     /// Parses and validates an exported run, and recomputes its verdict.
     pub fn read(json: &[u8]) -> Result<Export, ImportError> {
-        let mut export: Export = crate::text::from_json(json)?;
-        if export.format != FORMAT {
-            return Err(ImportError::Format(export.format));
-        }
+        let mut export: Export = match from_json(json) {
+            Ok(export) => export,
+            Err(error) => {
+                // A newer file may have other fields, so its version explains more than they do.
+                if let Ok(Header { format }) = from_json(json) {
+                    version_of(&format)?;
+                }
+                return Err(error.into());
+            }
+        };
+        export.version()?;
+
         if export.events.iter().zip(1..).any(|(event, seq)| event.seq != seq) {
             return Err(ImportError::Log("its event numbers have gaps"));
         }
@@ -99,6 +110,11 @@ impl Export {
         }
         export.verdict = judge.verdict();
         Ok(export)
+    }
+
+    /// The format version with which the file was written.
+    pub fn version(&self) -> Result<u32, ImportError> {
+        version_of(&self.format)
     }
 
     /// Rejects logs that are too large to display or to check for violations.
@@ -153,6 +169,18 @@ impl Export {
     }
 }
 
+#[derive(Deserialize)]
+struct Header {
+    format: String,
+}
+
+fn version_of(text: &str) -> Result<u32, ImportError> {
+    let number = text.strip_prefix(FORMAT_PREFIX).ok_or(ImportError::Format)?;
+    let version = number.parse().map_err(|_| ImportError::Format)?;
+    format::check(version)?;
+    Ok(version)
+}
+
 /// Computes the verdict on a log.
 pub fn judged(events: &[Arc<Event>]) -> Verdict {
     let mut judge = Judge::default();
@@ -201,8 +229,7 @@ mod tests {
         }
         events.push(event(entered + 2, Kind::Ended { why: EndReason::Done }));
         let scenario = script::of_log(&[event(1, self::began())]);
-        let verdict = judged(&[]);
-        let json = serde_json::to_vec(&Export { format: FORMAT.to_owned(), scenario, events, verdict }).unwrap();
+        let json = serde_json::to_vec(&Export { events, ..Export::new(scenario, Vec::new()) }).unwrap();
         Export::read(&json).err().map(|error| error.to_string())
     }
 
@@ -228,6 +255,16 @@ mod tests {
     fn an_exported_run_can_be_imported() {
         let events = vec![event(1, began()), event(2, Kind::Ended { why: EndReason::Done })];
         assert_eq!(Export::read(&export(events.clone())).unwrap().events, events);
+    }
+
+    #[test]
+    fn a_newer_file_is_refused_for_its_version_whatever_its_fields() {
+        let events = vec![event(1, began()), event(2, Kind::Ended { why: EndReason::Done })];
+        let today = String::from_utf8(export(events)).unwrap();
+        let newer = today.replace(&format!("aegis-run/{}", format::VERSION), "aegis-run/99");
+        for file in [&newer, r#"{"format":"aegis-run/99","chapters":[]}"#] {
+            assert!(matches!(Export::read(file.as_bytes()), Err(ImportError::Newer(NewerFormat(99)))), "{file}");
+        }
     }
 
     #[test]

@@ -43,12 +43,9 @@ impl Default for Log {
 
 impl Log {
     /// The log of a stored or imported run. Events must be numbered from 1, in order.
-    pub fn from_events(events: Vec<Event>) -> Log {
+    pub fn from_events(events: Vec<Arc<Event>>) -> Log {
         let newest_seq = events.len() as u64;
-        Log {
-            events: Mutex::new(events.into_iter().map(Arc::new).collect()),
-            newest_seq: watch::Sender::new(newest_seq),
-        }
+        Log { events: Mutex::new(events), newest_seq: watch::Sender::new(newest_seq) }
     }
 
     /// All events with a number above `seq`.

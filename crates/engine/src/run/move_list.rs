@@ -42,9 +42,6 @@ pub enum StartCondition {
     Now,
     /// The replies to the previous action, so that requests reach the stores in their original order.
     Replies,
-    /// The same, for `elapse` and `wait`, which stand for time in the lists of earlier releases. Undo does not stop
-    /// there.
-    Time,
     /// The end of a time between two moves. Waiting for it takes the place of the action, and Undo does not stop there.
     Passed { until_ms: u64, inexact: Option<InexactReason> },
     /// The run must stand as it did when the action was first taken.
@@ -88,14 +85,13 @@ impl ListedMove {
     pub fn listed(action: Action) -> ListedMove {
         let condition = match action {
             Action::PassTime { .. } => StartCondition::Now,
-            _ if action.only_passes_time() => StartCondition::Time,
             _ => StartCondition::Replies,
         };
         ListedMove { action, condition }
     }
 
     pub fn is_move(&self) -> bool {
-        !matches!(self.condition, StartCondition::Time | StartCondition::Passed { .. })
+        !matches!(self.condition, StartCondition::Passed { .. })
     }
 }
 

@@ -20,7 +20,7 @@ use crate::clock::now_us;
 use crate::protocol::control::ControlMessage;
 
 /// The longest that a replay really spends on the time between two moves. It covers the timeout of a payment.
-pub const MAX_WAIT_MS: u64 = 30_000;
+pub(super) const MAX_WAIT_MS: u64 = 30_000;
 /// About so many events can happen again in that time, even on a slow machine.
 const MAX_REPEATED_EVENTS: u64 = 3000;
 /// A shorter time between two moves is added to the next one.
@@ -103,9 +103,7 @@ impl Player {
             StartCondition::Recorded(recorded) => {
                 fast_replay::step(env, self.next_step(), &action, recorded.newest_fire_ms).await?
             }
-            StartCondition::Now | StartCondition::Replies | StartCondition::Time => {
-                actions::step(env, self.next_step(), &action).await?
-            }
+            StartCondition::Now | StartCondition::Replies => actions::step(env, self.next_step(), &action).await?,
         }
         match (action, condition) {
             (Action::Reset, _) => {
@@ -153,10 +151,10 @@ impl Player {
                 wait_for_position(env, &recorded.before).await?;
             }
             StartCondition::Passed { until_ms, .. } => self.pass_time_until(env, *until_ms).await?,
-            StartCondition::Replies | StartCondition::Time if !env.is_in_lockstep() => {
+            StartCondition::Replies if !env.is_in_lockstep() => {
                 env.state_watch.until(REPLY_TIMEOUT, |run| run.has_all_replies().then_some(())).await;
             }
-            StartCondition::Now | StartCondition::Replies | StartCondition::Time => {}
+            StartCondition::Now | StartCondition::Replies => {}
         }
         Ok(())
     }

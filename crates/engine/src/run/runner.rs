@@ -64,7 +64,7 @@ pub type RunScenario =
 
 /// Returns the SHA-256 of the scenario's canonical TOML, in hexadecimal. The hash identifies the scenario.
 pub fn script_hash(scenario: &Scenario) -> String {
-    let digest = Sha256::digest(scenario.to_toml());
+    let digest = Sha256::digest(scenario.to_toml_without_version());
     hex::encode(digest)
 }
 

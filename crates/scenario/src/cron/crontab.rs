@@ -202,12 +202,8 @@ impl CrontabReader<'_> {
         let name = job_name::from_command(command, &self.variables);
         let hash = self.command_hash(command);
         let has_same_times = |old: &Schedule| old.cron == cron && old.time_zone == zone;
-        let former_name = job_name::legacy_name(command, &self.variables);
-        let looks_alike = |old: &Schedule| {
-            let has_name = |name: &str| is_name_or_numbered(&old.name, name);
-            (has_name(&name) || former_name.as_deref().is_some_and(has_name)) && has_same_times(old)
-        };
-        // The name does not count, because the user or an earlier release may have chosen another one.
+        let looks_alike = |old: &Schedule| is_name_or_numbered(&old.name, &name) && has_same_times(old);
+        // The name does not count, because the user may have chosen another one.
         let is_same_job = |old: &&Schedule| has_same_times(old) && self.hashes.get(&old.name) == Some(&hash);
         if let Some(at) = self.unmatched.iter().position(is_same_job) {
             return Err(format!("this job already exists as the schedule {}", self.unmatched.remove(at).name));

@@ -54,12 +54,6 @@ pub(super) fn from_command(command: &[&str], variables: &BTreeMap<String, String
     name_from_program(program.unwrap_or_default())
 }
 
-/// The name that earlier releases gave a job, if it is now named after the argument of its script.
-pub(super) fn legacy_name(command: &[&str], variables: &BTreeMap<String, String>) -> Option<String> {
-    let mut files = command.iter().map(|word| file_name(word, variables));
-    files.find(|file| is_generic_name(file) && !is_ignored_word(file)).map(name_from_program)
-}
-
 fn name_from_program(program: &str) -> String {
     let stem = program.split('.').next().unwrap_or_default().to_ascii_lowercase();
     let mut words: Vec<&str> =

@@ -78,8 +78,24 @@ pub fn read_json(json: &serde_json::Value) -> Result<Action, FileProblem> {
     }
 }
 
+fn check_version(node: &Node, problems: &mut Problems) -> Option<()> {
+    let what = match node.value {
+        Value::Int(version @ 1..) => match domain::format::check(version.try_into().unwrap_or(u32::MAX)) {
+            Ok(()) => return Some(()),
+            Err(newer) => newer.to_string(),
+        },
+        _ => "`version` must be the number of the file's format version, or be left out".to_owned(),
+    };
+    problems.add(&node.span, what, "");
+    None
+}
+
 fn read_scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let mut table = Table::of(root, "a scenario", problems)?;
+    if let Some(node) = table.get("version") {
+        // The keys of a newer file would only be reported as mistakes.
+        check_version(node, problems)?;
+    }
     let name = table.require("name", problems).and_then(|node| read_name(node, problems));
     let title = table.require("title", problems).and_then(|node| values::text(node, "title", problems));
     let timed = table.flag("timed", problems).unwrap_or(false);

@@ -62,7 +62,6 @@ pub enum FailureCause {
     /// Two replicas ran a tick, and neither had asked a store.
     NoLock,
     /// The two jobs of a tick took different locks.
-    #[serde(alias = "several_jobs", alias = "other_claim")]
     OtherLock,
     /// A replica ran the job after the store had refused it.
     IgnoredRefusal,

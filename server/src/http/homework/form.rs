@@ -21,8 +21,7 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
     let mut choices = Vec::new();
     for pair in body.split(|byte| *byte == b'&') {
         let equals = pair.iter().position(|byte| *byte == b'=').unwrap_or(pair.len());
-        let (name, value) =
-            (unescape(&pair[..equals]), unescape(pair.get(equals + 1..).unwrap_or_default()));
+        let (name, value) = (unescape(&pair[..equals]), unescape(pair.get(equals + 1..).unwrap_or_default()));
         match name.as_slice() {
             b"text" => text = Some(value),
             b"do" => button = Some(value),

@@ -36,8 +36,8 @@ use app::homework::{
 use app::run::test_case;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use course::homework::{Exercise, Graded, exercise, named_cases};
@@ -61,9 +61,6 @@ const DRAFT_BURST: u32 = 40;
 
 /// The maximum number of past submissions that an exercise page lists.
 const MAX_ATTEMPTS: u32 = 50;
-
-/// A request with this header gets only the changed HTML fragments, instead of a redirect to the whole page.
-const FRAGMENTS_HEADER: &str = "x-parts";
 
 pub fn router() -> Router<App> {
     let submissions = Router::new()
@@ -161,14 +158,7 @@ async fn page(
 }
 
 /// Handles the homework form: saves the draft or grades the submission.
-async fn submit_form(
-    State(app): State<App>,
-    Path(name): Path<String>,
-    learner: Learner,
-    headers: HeaderMap,
-    body: Bytes,
-) -> Response {
-    let wants_fragments = headers.contains_key(FRAGMENTS_HEADER);
+async fn submit_form(State(app): State<App>, Path(name): Path<String>, learner: Learner, body: Bytes) -> Response {
     let result = async {
         let exercise = find_exercise(&name)?;
         let form = form::read(&body, exercise).map_err(ApiError::Bad)?;
@@ -178,16 +168,9 @@ async fn submit_form(
         }
         let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text).await?;
         grading.await.map_err(ApiError::lab)??;
-        match wants_fragments {
-            true => Ok(Html(load(&app, &learner, exercise).await.map_err(ApiError::lab)?.parts()).into_response()),
-            false => Ok::<_, ApiError>(Redirect::to(&format!("/homework/{name}#h-result")).into_response()),
-        }
+        Ok::<_, ApiError>(Redirect::to(&format!("/homework/{name}#h-result")).into_response())
     };
-    match result.await {
-        Ok(answer) => answer,
-        Err(error) if wants_fragments => error.into_response(),
-        Err(error) => problem(error),
-    }
+    result.await.unwrap_or_else(problem)
 }
 
 async fn start_grading(

@@ -12,9 +12,7 @@ use app::run::state::RunProjection;
 use app::run::state::controls::as_named;
 use course::lesson::puzzle::{Approach, Move, Puzzle, PuzzleStatus, Remedy};
 use domain::action::Action;
-use domain::event::CommandName;
 use domain::ids::Endpoint;
-use domain::setup::{Gated, Handler};
 use domain::tool::PuzzleTool;
 use scenario::{Expect, Scenario, Step};
 use serde::{Deserialize, Serialize};
@@ -32,12 +30,6 @@ pub(super) struct SavedGame {
     /// The time that has passed between moves, each with its place among all actions of the run.
     pub times: Vec<(usize, Action)>,
     pub round: PuzzleRound,
-    /// The job with which the moves were made. In earlier releases every job checked its lease, which is the default.
-    handler: Handler,
-    /// Whether the job's check is a move of its own in `moves`, and in `winning_moves`. In earlier releases it never
-    /// was.
-    has_check_move: bool,
-    winning_has_check_move: bool,
     /// The ids of the approaches that the learner has found, and of those that "Show me" has played.
     #[serde(rename = "found")]
     found_approaches: BTreeSet<String>,
@@ -59,7 +51,6 @@ impl SavedGame {
     pub fn begin(&mut self, round: PuzzleRound, moves: Vec<Move>) {
         self.run.clear();
         self.times = if round == PuzzleRound::Remedy { self.winning_times.clone() } else { Vec::new() };
-        self.has_check_move = round != PuzzleRound::Remedy || self.winning_has_check_move;
         self.round = round;
         self.moves = moves;
     }
@@ -76,7 +67,6 @@ impl SavedGame {
             .solution
             .ok_or_else(|| bad_request("Homework exercises don’t show a solution. Try the hints."))?;
         self.begin(PuzzleRound::Shown, solution());
-        self.handler = (puzzle.setup)().handler;
         Ok(())
     }
 
@@ -141,7 +131,6 @@ impl SavedGame {
                 approaches.insert((*approach).to_owned());
                 self.winning_moves.clone_from(&self.moves);
                 self.winning_times.clone_from(&self.times);
-                self.winning_has_check_move = self.has_check_move;
             }
             PuzzleStatus::Prevented(_) => self.has_seen_remedy = true,
             PuzzleStatus::Open | PuzzleStatus::Halfway(_) | PuzzleStatus::OtherHarm(_) | PuzzleStatus::DeadEnd(_) => {}
@@ -161,24 +150,16 @@ impl SavedGame {
     }
 
     pub fn is_done(&self) -> bool {
-        !self.winning_moves.is_empty()
+        !self.found_approaches.is_empty() || !self.shown_approaches.is_empty()
     }
 
     pub fn actions(&self) -> impl Iterator<Item = &Action> {
         self.moves.iter().flat_map(|game_move| &game_move.actions)
     }
 
-    /// Sets the scene, and makes the moves. A game without moves takes the puzzle's present job.
-    pub fn scenario(&mut self, puzzle: &'static Puzzle) -> Scenario {
+    /// Sets the scene, and makes the moves.
+    pub fn scenario(&self, puzzle: &'static Puzzle) -> Scenario {
         let mut setup = (puzzle.setup)();
-        if self.moves.is_empty() {
-            self.handler = setup.handler;
-            self.has_check_move = true;
-        }
-        setup.handler = self.handler;
-        if let (Gated::Yes(gated_commands), false) = (&mut setup.gated, self.has_check_move) {
-            gated_commands.retain(|command| *command != CommandName::Effect);
-        }
         if let Some(remedy) = self.remedy(puzzle) {
             setup.guard = vec![remedy.guard];
         }
@@ -250,38 +231,9 @@ impl SavedGame {
         if self.round != PuzzleRound::Second && !self.has_seen(&puzzle.approaches[0]) {
             return Some(FollowUp::SecondGoal);
         }
-        puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(FollowUp::Remedy)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn moves_of_an_earlier_release_keep_their_job_until_the_learner_starts_again() {
-        let puzzle = course::lesson::puzzle::find("taking-turns").unwrap();
-        let moves = puzzle.approaches[0].solution.unwrap()();
-        let mut game: SavedGame = serde_json::from_value(serde_json::json!({ "moves": moves })).unwrap();
-        assert_eq!(game.scenario(puzzle).setup.handler, Handler::Cooperative);
-        game.begin_again(puzzle);
-        assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
-        game.moves = moves;
-        assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
-    }
-
-    #[test]
-    fn moves_of_an_earlier_release_replay_without_a_stop_at_the_check() {
-        let puzzle = course::lesson::puzzle::find("late-payment").unwrap();
-        let stops =
-            |game: &mut SavedGame| game.scenario(puzzle).setup.gated.closed_at(&domain::ids::Gate::Check, false);
-        let moves = puzzle.approaches[0].solution.unwrap()();
-        let mut game: SavedGame =
-            serde_json::from_value(serde_json::json!({ "moves": moves, "winning": moves })).unwrap();
-        assert!(!stops(&mut game));
-        game.begin_again(puzzle);
-        assert!(stops(&mut game));
-        game.begin(PuzzleRound::Remedy, game.winning_moves.clone());
-        assert!(!stops(&mut game), "the winning moves are still the old ones");
+        if self.has_seen_remedy || self.winning_moves.is_empty() {
+            return None;
+        }
+        puzzle.remedy.as_ref().map(FollowUp::Remedy)
     }
 }

@@ -228,7 +228,7 @@ impl LayoutCheck {
 
     async fn step(&mut self, step: u8) {
         self.learner.to_step(&self.lab, step).await;
-        for scene in Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| !scene.is_repeat) {
+        for scene in Lesson::step(step).unwrap().page.scenes.iter() {
             let name = format!("{step}-{}", scene.id);
             self.click(&format!(".scene-tab[value={}]", scene.id)).await;
             if let Some(id) = scene.puzzle() {

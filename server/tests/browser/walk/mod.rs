@@ -52,7 +52,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
     for &step in steps {
         learner.follow_step(&format!("/lesson/{step}")).await;
         first_answer_is_near(&learner).await;
-        let scenes = Lesson::step(step).unwrap().page.scenes.iter().filter(|scene| !scene.is_repeat);
+        let scenes = Lesson::step(step).unwrap().page.scenes.iter();
         for (index, scene) in scenes.filter(|scene| !scene.is_extra || device == InputDevice::Keyboard).enumerate() {
             if scene.is_extra {
                 learner.to_scene(&scene.id).await;

@@ -190,8 +190,8 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
         check_matrix(&learner, step, scene);
     }
     let progress = learned(&learner, step).steps;
-    // Step 8 also has the quiz. The extras of step 4 are the scenes that finished it in earlier releases.
-    let is_done = if is_extra { step == 4 } else { step != 8 };
+    // Step 8 also has the quiz.
+    let is_done = !is_extra && step != 8;
     assert_eq!(progress[usize::from(step) - 1].is_done, is_done);
     let page = learner.page(&format!("/lesson/{step}"));
     for exercise in course::homework::exercises_of_step(step) {
@@ -214,43 +214,6 @@ steps! { step_1: 1, step_2: 2, step_3: 3, step_4: 4, step_5: 5, step_6: 6, step_
 #[ignore = "takes two minutes: scripts/test --all runs it"]
 fn extras() {
     course::lesson::STEPS.iter().for_each(|step| play_step(&without_coordinators(), step.number, true));
-}
-
-#[test]
-fn the_partition_keeps_its_results_from_step_6() {
-    let lab = Served::start();
-    let learner = Learner::new(&lab);
-    let scene = Lesson::step(6).unwrap().scene("partition").unwrap();
-    partition::fill_the_table(&learner, 6, scene);
-    let moved = learned(&learner, 8);
-    assert!(moved.complete.contains("switches"));
-    assert_eq!(moved.results, learned(&learner, 6).results);
-    press(&learner, 8, &[("watch", "night-cut")]);
-    assert_eq!(learned(&learner, 8).scene, "switches");
-}
-
-#[test]
-fn the_forms_of_earlier_releases_still_solve_their_scenes() {
-    let lab = Served::start();
-    let learner = Learner::new(&lab);
-    for (step, task, script, moves) in [
-        (1, "d", "key-by-hand", "AA<BBA"),
-        (2, "e", "lock-by-hand", "AAABBB"),
-        (3, "a", "look-alone", "AAAA"),
-        (3, "b", "look-then-take", "AA<BABABAB"),
-        (6, "h", "claim-by-hand", "ABABA"),
-    ] {
-        press(&learner, step, &[("open", script)]);
-        assert!(!learned(&learner, step).done.contains(task), "{script}");
-        for replica in moves.split_inclusive(|_| true) {
-            press(&learner, step, &[(if replica == "<" { "back" } else { "step" }, replica)]);
-        }
-        press(&learner, step, &[("seen", "a run of the earlier release")]);
-        assert!(learned(&learner, step).done.contains(task), "{script}");
-    }
-    press(&learner, 3, &[("predict", "p4"), ("choice", "waits"), ("solve", "look-then-take@redis-set-nx")]);
-    let solved = learned(&learner, 3);
-    assert!(solved.done.contains("c") && solved.shows_solution && solved.answers["p4"] == "waits");
 }
 
 #[test]

@@ -102,22 +102,10 @@ fn checkout() -> System {
 
 #[test]
 fn debug_build_runs_under_its_own_name_and_never_replaces_a_release_build() {
-    const OLD_PATH: &str = "target/release/aegis";
     let system = checkout();
-    let run = || assert!(system.output_of("cd; scripts/aegis --version").ends_with("/target/debug/aegis\n"));
-    let link = || fs::read_link(system.path(OLD_PATH)).ok();
-    run();
-    assert_eq!(link(), Some("../debug/aegis".into()));
-
-    fs::remove_file(system.path(OLD_PATH)).unwrap();
-    fs::hard_link(system.path("target/debug/aegis"), system.path(OLD_PATH)).unwrap();
-    run();
-    assert_eq!(link(), Some("../debug/aegis".into()), "the hard link of an earlier release would grow stale");
-
-    fs::remove_file(system.path(OLD_PATH)).unwrap();
-    system.write(OLD_PATH, "release");
-    run();
-    assert_eq!(fs::read_to_string(system.path(OLD_PATH)).unwrap(), "release");
+    system.write("target/release/aegis", "release");
+    assert!(system.output_of("cd; scripts/aegis --version").ends_with("/target/debug/aegis\n"));
+    assert_eq!(fs::read_to_string(system.path("target/release/aegis")).unwrap(), "release");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn move_focus(dock: web_sys::HtmlElement, phase: ScenePhase, is_page_new: bool) 
 
 fn content(state: SceneState, phase: ScenePhase) -> AnyView {
     let is_guessing = phase == ScenePhase::Predict && questions::open_prediction(state).is_some();
-    if phase != ScenePhase::Retry && !is_guessing && !state.shows_retired_run() {
+    if phase != ScenePhase::Retry && !is_guessing {
         match state.scene(|scene| scene.picture) {
             PictureKind::Switches => return switches::dock(state, phase),
             PictureKind::Fleet => return fleet::dock(state, phase),

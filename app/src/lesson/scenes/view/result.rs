@@ -30,10 +30,6 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
             .into_any();
     }
-    if scene.puzzle().is_some() || state.shows_retired_run() {
-        let buttons = vec![submit(MAIN_BUTTON, "scene", &scene.id, "Back to the scene"), again_button];
-        return (heading("Your earlier run", &scene.title), body(actions(state, buttons))).into_any();
-    }
     let is_test = scene.picture == PictureKind::Test;
     let change_test_button = |class| submit(class, "test", "show", "Change my test");
     if let Some(hints) = learner.hints.as_ref().filter(|_| is_test) {

@@ -17,9 +17,8 @@ const MENU_ID: &str = "extras";
 pub(super) fn Tabs() -> impl IntoView {
     let state = scene_state();
     let scenes = state.page(|page| page.scenes.clone());
-    let (mut extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
+    let (extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
     let extra_ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
-    extras.retain(|scene| !scene.is_repeat);
     let is_in_extra = memo(move || extra_ids.contains(&state.learner.read().scene));
     let selected = memo(move || state.learner.read().scene.clone());
     Effect::new(move |_| {

@@ -24,7 +24,7 @@ pub(super) fn group_of(run: &RunLine) -> Option<&'static str> {
 pub(super) fn matches(run: &RunLine, filter: &str) -> bool {
     let RunLine { id, title, strategy, tag, .. } = run;
     let titles = with_titles(strategy);
-    let outcome = run.summary().map(|summary| summary.words_among(run.replicas)).unwrap_or_default();
+    let outcome = run.outcome.as_ref().map(|summary| summary.words_among(run.replicas)).unwrap_or_default();
     let text = format!(
         "{title} {outcome} {titles} {strategy} {} {} {}",
         run.facts(),

@@ -127,7 +127,7 @@ fn checkbox_and_name(run: &RunLine) -> AnyView {
 }
 
 fn outcome_of(run: &RunLine) -> AnyView {
-    match (run.summary(), run.ended) {
+    match (run.outcome.clone(), run.ended) {
         _ if !run.judged => view! { <span class="muted">"Being judged. Reload in a moment."</span> }.into_any(),
         (_, Some(EndReason::Inconclusive | EndReason::LabFailed)) => Chip::Inconclusive.view(),
         (Some(summary), _) => outcome::summary_among(&summary, run.replicas),

@@ -37,7 +37,7 @@ pub struct VerdictCounter {
 
 /// The counters that are about the lock and not about payments: foreign releases, and the takeover.
 pub fn of_lock(run: &RunProjection) -> [VerdictCounter; 2] {
-    let (foreign_releases, takeover_with_skips_ms) = run.judge.lock_findings_since(run.judge.restarted_us());
+    let (foreign_releases, takeover_with_skips_ms) = run.judge.lock_findings();
     let verdict = Verdict { foreign_releases, takeover_with_skips_ms, ..Verdict::default() };
     let [.., foreign, takeover, _] = counters_of(run, &verdict, run.undone_seq);
     // Here the value stands before the name, where a dash would look like punctuation.

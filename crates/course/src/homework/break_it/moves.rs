@@ -8,7 +8,7 @@ use scenario::read::problems::Problems;
 use super::played;
 use crate::homework::result::Mistake;
 
-/// The parts of the exercise whose moves are run as scenarios. Only answers of earlier releases have the first.
+/// The parts of the exercise whose moves are run as scenarios. An answer may leave out the first.
 pub const PARTS: [BreakPart; 2] = [
     BreakPart { name: "part1", puzzle: "break-set-nx", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
     BreakPart { name: "part2", puzzle: "break-redlock", strategy: "redlock", can_elapse: false, fewest_moves: 5 },

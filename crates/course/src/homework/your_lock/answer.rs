@@ -30,16 +30,7 @@ impl LockAnswer {
         let root = Node::of_toml(text, &mut problems);
         let lock = if problems.is_empty() { read_tables(&root, &mut problems) } else { None };
         if let Some(problem) = problems.in_text(text).into_iter().next() {
-            let line = text.lines().nth(problem.line.saturating_sub(1)).unwrap_or_default();
-            let mut mistake = Mistake::of(problem);
-            // This line is added by hand to the files of earlier releases.
-            if line.trim_start().to_ascii_lowercase().starts_with("done_mark") {
-                mistake.message =
-                    "`done_mark` must appear exactly once under `[settings]`, and be `true` or `false`, without \
-                     quotes"
-                        .to_owned();
-            }
-            return Err(mistake);
+            return Err(Mistake::of(problem));
         }
         let new_mistake = |message: &str, line| Mistake { message: message.to_owned(), line, ..Mistake::default() };
         let lock = lock.ok_or_else(|| new_mistake("the answer contains no lock", None))?;
@@ -55,7 +46,7 @@ impl LockAnswer {
         Ok(lock)
     }
 
-    /// Such a lock pays twice without any fault. Earlier releases let it pass.
+    /// Such a lock pays twice without any fault.
     pub fn waits_without_mark(&self) -> bool {
         self.wait_ms > 0 && !self.done_mark
     }

@@ -37,12 +37,6 @@ pub fn tag(night: Night) -> String {
     RunKind::Homework.tag(format!("{}/{}", super::EXERCISE.slug, night.id()))
 }
 
-/// Whether a stored night was played as the judge expects. Earlier releases let only one replica of one night wait.
-pub fn is_current(setup: &Setup) -> bool {
-    setup.gated != Gated::Yes(Vec::new())
-        && setup.replica.values().all(|replica_setup| replica_setup.acquire_timeout_ms.is_none())
-}
-
 /// What must be true for a step to be played.
 #[derive(Clone, Copy, Debug)]
 pub enum StepCondition {
@@ -318,7 +312,6 @@ mod tests {
             for night in Night::all() {
                 let text = NightScript::of(night, &lock).scenario().to_toml();
                 let setup = Scenario::parse(&text).expect(&text).setup;
-                assert!(is_current(&setup));
                 for own in setup.replicas.iter().map(|name| setup.of_replica(name)) {
                     assert_eq!(
                         (own.lease_ms, own.acquire_timeout_ms, own.done_mark, own.retry),

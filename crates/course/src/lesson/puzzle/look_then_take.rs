@@ -2,7 +2,6 @@
 
 use domain::action::NextMove::{Pay, Release, Run};
 use domain::machine::Outcome;
-use domain::setup::Setup;
 
 use super::moves::{ACQUIRE, LOOK, alternating, fire, steps};
 use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_separate_read, without_lease_check, without_retry};
@@ -99,36 +98,4 @@ fn released_too_soon(played: &PlayedTick) -> PuzzleStatus {
         }
         _ => played.unsolved_status(),
     }
-}
-
-pub(super) const WHOLE_TICK: Puzzle = Puzzle {
-    id: "whole-tick",
-    goal: "Take A through one tick",
-    situation: "A has the tick, and nobody to compete with.",
-    setup: || Setup { replicas: vec![A.to_owned()], ..without_lease_check(with_separate_read(TWO_COMMAND_STRATEGY)) },
-    opening: || vec![fire()],
-    tools: &[],
-    approaches: &[ALONE_APPROACH],
-    second_goal: None,
-    remedy: None,
-    judge: judge_whole_tick,
-};
-
-const ALONE_APPROACH: Approach = Approach {
-    id: "alone",
-    title: "From tick to release",
-    hints: &[
-        "A is waiting for you.",
-        "Each press of Step runs the marked line.",
-        "Keep pressing Step until A has released the lock.",
-    ],
-    solution: Some(|| steps(A, &[LOOK, ACQUIRE, Run, Pay, Release])),
-};
-
-fn judge_whole_tick(played: &PlayedTick) -> PuzzleStatus {
-    if played.replica_ended_as(Outcome::Executed).is_none() {
-        return played.unsolved_status();
-    }
-    let text = "It took four trips over the network, and between any two, another replica can get its turn. The release is a script (`EVAL`), so that it deletes only A’s own token.";
-    ALONE_APPROACH.solved(text.to_owned())
 }

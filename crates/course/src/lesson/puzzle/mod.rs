@@ -33,7 +33,6 @@ pub const ALL: &[Puzzle] = &[
     taking_turns::PUZZLE,
     look_then_take::BOTH_INSIDE,
     look_then_take::ONE_COMMAND,
-    look_then_take::WHOLE_TICK,
     lost_message::PUZZLE,
     pay_twice::PUZZLE,
     same_version::PUZZLE,

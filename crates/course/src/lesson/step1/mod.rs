@@ -5,21 +5,14 @@ use super::{DONE_ONLY, LessonStep, Scene, Task};
 pub(super) const STEP: LessonStep = LessonStep {
     number: 1,
     text: include_str!("text.md"),
-    scripts: &[("alone", include_str!("alone.toml")), ("both", include_str!("both.toml"))],
+    scripts: &[("both", include_str!("both.toml"))],
     tasks: TASKS,
     required: &["b", "d"],
-    formerly_required: &[&["a", "b", "c"]],
     scenes: SCENES,
     stage: &[],
 };
 
-// In `Scene::new`, "a/done" says that the scene proves the subgoal (mark) `done` of task `a`.
-const SCENES: &[Scene] =
-    &[Scene::new("one", &["a/done"]), Scene::new("two", &["b/done"]), Scene::new("checked", &["c/done"])];
+// In `Scene::new`, "b/done" says that the scene proves the subgoal (mark) `done` of task `b`.
+const SCENES: &[Scene] = &[Scene::new("two", &["b/done"])];
 
-const TASKS: &[Task] = &[
-    Task::of_scenes("a", DONE_ONLY),
-    Task::of_scenes("b", DONE_ONLY),
-    Task::of_scenes("c", DONE_ONLY),
-    Task::of_puzzle("d", "ignored-payment"),
-];
+const TASKS: &[Task] = &[Task::of_scenes("b", DONE_ONLY), Task::of_puzzle("d", "ignored-payment").on_tab("key")];

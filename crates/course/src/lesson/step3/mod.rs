@@ -18,7 +18,6 @@ pub(super) const STEP: LessonStep = LessonStep {
     ],
     tasks: TASKS,
     required: &["b", "c"],
-    formerly_required: &[&["a", "b", "c"], &["a", "b", "c", "d"]],
     scenes: &[Scene {
         picture: PictureKind::CommandLists,
         result: scene::entries,
@@ -28,8 +27,7 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const TASKS: &[Task] = &[
-    Task::of_puzzle("a", "whole-tick"),
-    Task::of_puzzle("b", "both-inside"),
-    Task::of_puzzle("c", "one-command"),
+    Task::of_puzzle("b", "both-inside").on_tab("both"),
+    Task::of_puzzle("c", "one-command").on_tab("atomic"),
     Task::of_scenes("d", &["orders"]),
 ];

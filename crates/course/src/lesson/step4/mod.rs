@@ -1,6 +1,6 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
-use film::{Frame, FrameChange, MessageVerb, PictureKind, StageElement};
+use film::{Frame, PictureKind, StageElement};
 
 use super::{DONE_ONLY, LessonStep, Scene, Task};
 
@@ -9,27 +9,21 @@ pub(super) const STEP: LessonStep = LessonStep {
     text: include_str!("text.md"),
     scripts: &[
         ("flow", include_str!("../step2/way.toml")),
-        ("clean-slot", include_str!("clean-slot.toml")),
         ("restart", include_str!("restart.toml")),
-        ("lost-reply", include_str!("lost-reply.toml")),
         ("late-request", include_str!("late-request.toml")),
         ("lost-answer", include_str!("lost-answer.toml")),
     ],
     tasks: TASKS,
     required: &["g", "f", "p"],
-    formerly_required: &[&["a", "b", "c", "d"], &["a", "b", "c", "d", "e"], &["f", "p"]],
     scenes: SCENES,
     stage: &[],
 };
 
-// In `Scene::new`, "a/done" says that the scene proves the subgoal (mark) `done` of task `a`.
+// In `Scene::new`, "g/done" says that the scene proves the subgoal (mark) `done` of task `g`.
 const SCENES: &[Scene] = &[
     Scene { picture: PictureKind::Flow, ..Scene::new("flow", &["g/done"]) },
     Scene { picture: PictureKind::TimelinesWithStores, ..Scene::new("stores", &["f/stores"]) }
         .stops(a_has_lock, StageElement::Store),
-    Scene::new("clean", &["a/done"]),
-    Scene::new("rows", &["e/rows"]),
-    Scene::new("reply", &["b/done"]).stops(acquire_of_a_timed_out, StageElement::Wire),
     Scene::new("request", &["c/done"]),
     Scene::new("payment", &["d/done"]),
 ];
@@ -38,16 +32,9 @@ fn a_has_lock(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.has_grant)
 }
 
-fn acquire_of_a_timed_out(frame: &Frame) -> bool {
-    frame.shows(FrameChange::TimedOut(MessageVerb::Acquire), "A")
-}
-
 const TASKS: &[Task] = &[
-    Task::of_scenes("a", DONE_ONLY),
-    Task::of_scenes("b", DONE_ONLY),
     Task::of_scenes("c", DONE_ONLY),
     Task::of_scenes("d", DONE_ONLY),
-    Task::of_scenes("e", &["rows"]),
     Task::of_scenes("f", &["stores"]),
     Task::of_scenes("g", DONE_ONLY),
     Task::of_puzzle("p", "lost-message"),

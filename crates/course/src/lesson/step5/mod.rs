@@ -1,7 +1,7 @@
 //! In lesson step 5 the job gains a retry, a renewal and a check. The step then shows that a replica can still believe
 //! that it holds a lock after it has lost it, and what the bank then accepts.
 
-use film::{Frame, FrameChange, PictureKind, StageElement};
+use film::PictureKind;
 
 use super::scene::ExpectedEnding;
 use super::{DONE_ONLY, LessonStep, Scene, Task, lease_choice, scene};
@@ -14,18 +14,12 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("crash-retry", include_str!("crash-retry.toml")),
         ("deploy-waits", include_str!("deploy-waits.toml")),
         ("deploy-kills", include_str!("deploy-kills.toml")),
-        ("long-job", include_str!("long-job.toml")),
-        ("long-job-renewed", include_str!("long-job-renewed.toml")),
-        ("short-work", include_str!("short-work.toml")),
-        ("holder-dies", include_str!("holder-dies.toml")),
-        ("long-work", include_str!("long-work.toml")),
         ("pause-at-enter", include_str!("pause-at-enter.toml")),
         ("pause-at-effect", include_str!("pause-at-effect.toml")),
         ("late-release", include_str!("late-release.toml")),
     ],
     tasks: TASKS,
     required: &["f", "g", "h", "p", "d"],
-    formerly_required: &[&["a", "b", "c"], &["b", "d"], &["d", "e", "p"]],
     scenes: SCENES,
     stage: &[],
 };
@@ -43,30 +37,15 @@ const SCENES: &[Scene] = &[
         goals: lease_choice::GOALS,
         ..Scene::new("lease", &["g/short", "g/long", "g/renewed"])
     },
-    Scene::new("dies", &["a/free", "a/held", "a/expired", "a/executed"]),
-    Scene::new("renew", &["e/renew"]).stops(lease_has_expired, StageElement::Store),
     Scene::new("deploy", &[]),
-    Scene::new("pause", &["b/effect"]).stops(b_paid_while_a_is_paused, StageElement::Replica(0)),
-    Scene::new("early", &["b/enter", "h/done"]),
+    Scene::new("early", &["h/done"]),
     Scene { result: scene::entries, ..Scene::new("release", &["c/broken", "d/release"]) },
     Scene { result: scene::entries, ..Scene::new("owner", &["c/mended"]) },
-    Scene::new("ends", &["a/skipped", "a/lost"]),
 ];
 
-fn lease_has_expired(frame: &Frame) -> bool {
-    frame.change == FrameChange::Expired
-}
-
-fn b_paid_while_a_is_paused(frame: &Frame) -> bool {
-    frame.replica("A").is_some_and(|a| a.is_paused()) && frame.bank.has_paid("B")
-}
-
 const TASKS: &[Task] = &[
-    Task::of_scenes("a", &["free", "held", "expired", "executed", "skipped", "lost"]),
-    Task::of_scenes("b", &["enter", "effect"]),
     Task::of_scenes("c", &["broken", "mended"]),
     Task::of_scenes("d", &["release"]),
-    Task::of_scenes("e", &["renew"]),
     Task::of_scenes("f", &["never", "late"]),
     Task::of_scenes("g", &["short", "long", "renewed"]),
     Task::of_scenes("h", DONE_ONLY),

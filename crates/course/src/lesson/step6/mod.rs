@@ -15,7 +15,6 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("all-up", include_str!("quiet-night.toml")),
         ("two-down", include_str!("two-down.toml")),
         ("race-after", include_str!("race-after.toml")),
-        ("race-before", include_str!("../step5/holder-dies.toml")),
         ("quorum-of-three", include_str!("quorum-of-three.toml")),
         ("quorum-of-four", include_str!("quorum-of-four.toml")),
         ("pause-while-acquiring", include_str!("pause-while-acquiring.toml")),
@@ -26,7 +25,6 @@ pub(super) const STEP: LessonStep = LessonStep {
     ],
     tasks: TASKS,
     required: &["g", "h", "j", "p", "f"],
-    formerly_required: &[&["a", "b", "c", "d"], &["e", "f"], &["f", "g", "h", "p"], &["f", "h", "i", "p"]],
     scenes: scenes::SCENES,
     stage: &[],
 };
@@ -34,6 +32,7 @@ pub(super) const STEP: LessonStep = LessonStep {
 const TASKS: &[Task] = &[
     Task {
         id: "a",
+        tab: "a",
         marks: &["one", "two", "three"],
         hints: &["no-race", "too-few"],
         check: Check::Matrix(three_faults_measured),
@@ -44,8 +43,7 @@ const TASKS: &[Task] = &[
     Task::of_scenes("e", &["lease", "claim", "key", "node"]),
     Task::of_scenes("f", &["race"]),
     Task::of_scenes("g", &["calm"]),
-    Task::of_puzzle("h", "same-version"),
-    Task::of_scenes("i", &["lives", "gone"]),
+    Task::of_puzzle("h", "same-version").on_tab("version"),
     Task::of_scenes("j", DONE_ONLY),
     Task::of_puzzle("p", "forgetful-node"),
 ];

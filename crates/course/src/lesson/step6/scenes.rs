@@ -4,20 +4,14 @@ use domain::ids::Endpoint;
 use film::{Film, Frame, FrameChange, MessageVerb, PictureKind, SceneResult, StageElement};
 
 use crate::lesson::RunRecord;
-use crate::lesson::scene::{self, ExpectedEnding, Scene};
+use crate::lesson::scene::{self, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene {
-        picture: PictureKind::Switches,
-        goals: &[&[ExpectedEnding::Twice], &[ExpectedEnding::Missed]],
-        ..Scene::new("partition", &["i/lives", "i/gone"])
-    },
     Scene::new("lease", &["e/lease"]),
     Scene::new("claim", &["e/claim"]),
     Scene::new("key", &["e/key"]),
     Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, StageElement::Node(3)),
     Scene::new("race", &["f/race"]),
-    Scene::new("earlier", &[]),
     Scene { picture: PictureKind::Turns, ..Scene::new("calm", &["g/calm"]) },
     Scene::new("votes", &["j/done"]),
     Scene::new("four", &["b/four"]),

@@ -17,7 +17,6 @@ pub(super) const STEP: LessonStep = LessonStep {
     ],
     tasks: TASKS,
     required: &["e", "f"],
-    formerly_required: &[&["a", "b", "c", "d"]],
     scenes: scenes::SCENES,
     stage: &[],
 };
@@ -25,18 +24,21 @@ pub(super) const STEP: LessonStep = LessonStep {
 const TASKS: &[Task] = &[
     Task {
         id: "a",
+        tab: "a",
         marks: &["held", "failed"],
         hints: &["nothing-run", "no-verdict", "one-alone", "no-fault", "never-failed", "never-held"],
         check: Check::OwnRuns(holds_and_fails),
     },
     Task {
         id: "b",
+        tab: "b",
         marks: DONE_ONLY,
         hints: &["nothing-imported", "other-script", "other-figures"],
         check: Check::OwnRuns(same_on_command_line),
     },
     Task {
         id: "c",
+        tab: "c",
         marks: DONE_ONLY,
         hints: &["no-chaos", "idle-chaos", "once", "differs"],
         check: Check::OwnRuns(same_seed_twice),
@@ -45,6 +47,7 @@ const TASKS: &[Task] = &[
     Task::of_scenes("e", &["green"]),
     Task {
         id: "f",
+        tab: "f",
         marks: &["failed", "held"],
         hints: &["no-hit", "both-held", "after-check", "both-failed"],
         check: Check::LearnerTest(catches_the_bug),

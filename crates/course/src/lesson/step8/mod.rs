@@ -31,7 +31,6 @@ pub(super) const STEP: LessonStep = LessonStep {
     ],
     tasks: TASKS,
     required: &["h", "g", "f", "p", "d"],
-    formerly_required: &[&["a", "b", "c", "d"], &["b", "d", "e"], &["d", "f", "p"]],
     scenes: scenes::SCENES,
     stage: &[],
 };
@@ -39,6 +38,7 @@ pub(super) const STEP: LessonStep = LessonStep {
 const TASKS: &[Task] = &[
     Task {
         id: "a",
+        tab: "a",
         marks: DONE_ONLY,
         hints: &["nothing-said", "nothing-run", "too-few"],
         check: Check::Matrix(enough_cells_predicted),
@@ -46,12 +46,14 @@ const TASKS: &[Task] = &[
     Task::of_scenes("b", &["none", "max-seen", "current-epoch", "unique-slot"]),
     Task {
         id: "c",
+        tab: "c",
         marks: DONE_ONLY,
         hints: &["no-guard", "incomplete", "not-covered"],
         check: Check::Matrix(covers_required_faults),
     },
     Task {
         id: "d",
+        tab: "d",
         marks: DONE_ONLY,
         hints: &["unanswered", "too-few"],
         check: Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, MIN_CORRECT_ANSWERS)),
@@ -64,6 +66,7 @@ const TASKS: &[Task] = &[
     Task::of_puzzle("p", "late-payment"),
     Task {
         id: "q",
+        tab: "q",
         marks: DONE_ONLY,
         hints: &["unanswered", "too-few"],
         check: Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, EXTRA_QUESTION_COUNT)),

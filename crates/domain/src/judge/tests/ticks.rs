@@ -142,27 +142,11 @@ fn a_takeover_lasts_as_long_as_the_time_that_was_skipped() {
 }
 
 #[test]
-fn a_reset_in_a_scenario_file_hides_no_tick() {
-    let twice = "paid twice (1 of 2 ticks)";
-    for (name, is_live, outcome) in
-        [("long-pause", Some(false), twice), ("my-test", None, twice), ("live", None, "paid once")]
-    {
-        let began = Kind::Began {
-            run: String::new(),
-            name: name.to_owned(),
-            title: String::new(),
-            tag: None,
-            script: String::new(),
-            wall_ms: 0,
-            setup: Box::default(),
-            catalog: Vec::new(),
-            is_live,
-        };
-        let mut log = TestLog::default();
-        log.add(0, Source::Runner, began).takes(0, "A.1.1").pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1");
-        log.add(600, Source::Runner, Kind::StepBegan { step: 1, action: Action::Reset });
-        assert_eq!(log.due(700, "A.2.1", 2).accepted(910, "A.2.1", 2, None).says(), outcome);
-    }
+fn a_reset_hides_no_tick() {
+    let mut log = TestLog::default();
+    log.takes(0, "A.1.1").pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1");
+    log.add(600, Source::Runner, Kind::StepBegan { step: 1, action: Action::Reset });
+    assert_eq!(log.due(700, "A.2.1", 2).accepted(910, "A.2.1", 2, None).says(), "paid twice (1 of 2 ticks)");
 }
 
 #[test]

@@ -3,8 +3,8 @@
 //!
 //! - A fault on a replica becomes a fault on the replica with the same role, such as the lock's holder (see
 //!   `domain::role`).
-//! - The recorded time between two moves becomes a step. Runs on timers and logs of earlier releases have no such
-//!   record. There, the scenario waits for a lease that expired before the next action, and for work that ended.
+//! - The recorded time between two moves becomes a step. Where a log has no such record, as in a run on timers,
+//!   the scenario waits for a lease that expired before the next action, and for work that ended.
 //! - Single-stepping becomes "advance to this gate", because the number of gates depends on the strategy.
 
 use std::collections::{BTreeMap, BTreeSet};

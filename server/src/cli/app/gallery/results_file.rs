@@ -61,13 +61,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_verdicts_of_an_earlier_release_count_as_missing_results() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, r#"{"shell": {"date": "2026-12-28", "verdicts": {"cut": ["twice"]}}}"#).unwrap();
-        assert_eq!(read(file.path()).unwrap()["shell"], GalleryResults::default());
-    }
-
-    #[test]
     fn concurrent_writers_lose_no_result() {
         let folder = tempfile::tempdir().unwrap();
         let file = &folder.path().join("results.json");

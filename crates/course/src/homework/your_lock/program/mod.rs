@@ -7,7 +7,7 @@ use film::span;
 
 use super::answer::LockAnswer;
 
-const ADDED_MARK_NOTE: &str = "\nYour lock passed without the done mark, in an earlier release. This job uses the mark \
+const ADDED_MARK_NOTE: &str = "\nYour lock has no done mark. This job uses the mark \
     anyway, because without it a replica that gets the lock after the payment would pay again.\n";
 
 /// How the wait compares with the lease. The test's short times keep this, so that it has the same outcomes.

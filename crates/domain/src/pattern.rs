@@ -1,7 +1,5 @@
 //! Compares events with an [`EventPattern`].
 
-mod aliases;
-
 use serde_json::{Map, Value};
 
 use crate::action::EventPattern;
@@ -32,12 +30,7 @@ impl EventPattern {
 }
 
 fn field_matches(field: &str, expected: &Value, event: &Map<String, Value>) -> bool {
-    match (expected, event.get(field)) {
-        (Value::String(expected), Some(Value::String(actual))) => {
-            expected == actual || aliases::is_alias(field, expected, actual)
-        }
-        (_, actual) => actual.is_some_and(|actual| value_matches(expected, actual)),
-    }
+    event.get(field).is_some_and(|actual| value_matches(expected, actual))
 }
 
 fn value_matches(expected: &Value, actual: &Value) -> bool {
@@ -85,21 +78,6 @@ mod tests {
         assert!(!pattern("entered", Some("A"), &[]).matches(&left("A")));
         assert!(!pattern("left", None, &[("why", "grant over")]).matches(&left("A")));
         assert!(!pattern("left", None, &[("epoch", "1")]).matches(&left("A")), "the event has no such field");
-    }
-
-    #[test]
-    fn former_wordings_still_match() {
-        let [schedule, from, on, to] = ["s", "publishing", "epoch published", "entering"].map(str::to_owned);
-        let event =
-            Event { kind: Kind::Strategy { attempt: None, schedule, from, on, to, timer_ms: None }, ..left("A") };
-        let matches = |label| pattern("strategy", None, &[("on", label)]).matches(&event);
-        assert!(matches("epoch published") && matches("the epoch is the lock's"));
-        assert!(!matches("the row is there"));
-        let mut expired = left("A");
-        if let Kind::Left { why, .. } = &mut expired.kind {
-            *why = Why::GrantExpired.into();
-        }
-        assert!(pattern("left", None, &[("why", "grant over")]).matches(&expired));
     }
 
     #[test]
