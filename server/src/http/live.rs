@@ -63,13 +63,16 @@ async fn act(
     Json(body): Json<Value>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = controllable_session(&app, &id, &learner)?;
+
     let action = scenario::action::read_json(&body).map_err(|problem| ApiError::Bad(problem.to_string()))?;
     if let Some(why) = why_only_in_files(&action) {
         return Err(ApiError::Bad(why.to_owned()));
     }
+
     // Act in a separate task, so that the action is completed even if the client disconnects.
     let acting = tokio::spawn(async move { live.act(action).await });
     let step = acting.await.map_err(ApiError::lab)??;
+
     Ok((StatusCode::ACCEPTED, Json(json!({ "step": step }))))
 }
 
@@ -107,8 +110,11 @@ async fn pause_holder(
     Json(body): Json<PauseHolder>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = controllable_session(&app, &id, &learner)?;
+
     let pausing = tokio::spawn(async move { live.pause_holder(&body.schedule, body.seconds).await });
-    Ok((StatusCode::ACCEPTED, Json(json!({ "replica": pausing.await.map_err(ApiError::lab)?? }))))
+    let replica = pausing.await.map_err(ApiError::lab)??;
+
+    Ok((StatusCode::ACCEPTED, Json(json!({ "replica": replica }))))
 }
 
 #[derive(Deserialize)]
@@ -123,8 +129,11 @@ async fn fire_again(
     Json(body): Json<FireAgain>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = controllable_session(&app, &id, &learner)?;
+
     let firing = tokio::spawn(async move { live.fire_again(&body.schedule).await });
-    Ok((StatusCode::ACCEPTED, Json(json!({ "fire_ms": firing.await.map_err(ApiError::lab)??.fire_ms }))))
+    let slot = firing.await.map_err(ApiError::lab)??;
+
+    Ok((StatusCode::ACCEPTED, Json(json!({ "fire_ms": slot.fire_ms }))))
 }
 
 #[derive(Deserialize)]
@@ -142,19 +151,19 @@ async fn undo(
     learner: Learner,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = controllable_session(&app, &id, &learner)?;
+
     let began = Instant::now();
     let log = live.log();
     let undoing = tokio::spawn(async move { live.undo_actions(count.unwrap_or(1)).await });
     let MoveSummary { count: left, taken_back, inexact, .. } = undoing.await.map_err(ApiError::lab)??;
+
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let warning = inexact.map(|why| why.warning());
     tracing::debug!(took_ms, left, "a decision was undone");
-    Ok((
-        StatusCode::ACCEPTED,
-        Json(
-            json!({ "taken_back": taken_back, "left": left, "took_ms": took_ms, "seq": log.newest(), "warning": warning }),
-        ),
-    ))
+
+    let answer =
+        json!({ "taken_back": taken_back, "left": left, "took_ms": took_ms, "seq": log.newest(), "warning": warning });
+    Ok((StatusCode::ACCEPTED, Json(answer)))
 }
 
 /// Why an action is not allowed in a live session, or `None` if it is allowed.

@@ -125,6 +125,7 @@ impl LiveSession {
         let empty_scenario = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
         let script = script_hash(&empty_scenario);
         let first_setup = setup.clone();
+
         let mut spec = RunSpec {
             id: new_run_id(),
             name: empty_scenario.name,
@@ -147,8 +148,10 @@ impl LiveSession {
                 first_setup.clone()
             }
         };
+
         let tag = spec.tag.clone();
         let env = Environment::open(&shared.lab, spec, connections).await?;
+
         let player = Player::new(&env, first_setup.clone(), 0);
         let summary = Mutex::new(MoveSummary::of(&player.move_list, None));
         let history = MoveLog { player, undo_count: 0, should_store: true, has_ended: false };
@@ -168,6 +171,7 @@ impl LiveSession {
             journal: Mutex::default(),
             shared: Arc::downgrade(shared),
         };
+
         live.start_journal(shared);
         Ok(Arc::new(live))
     }
@@ -195,7 +199,10 @@ impl LiveSession {
     /// one.
     pub fn log(&self) -> Arc<Log> {
         let detached = self.detached_log.lock();
-        detached.clone().unwrap_or_else(|| self.env.lock().recorder.log())
+        match &*detached {
+            Some(log) => log.clone(),
+            None => self.env.lock().recorder.log(),
+        }
     }
 
     pub fn setup(&self) -> Setup {
@@ -207,6 +214,7 @@ impl LiveSession {
         let current = self.setup();
         let mut chosen = self.chosen.clone();
         chosen.apply(&self.first_setup.change_to(&current));
+
         // Like a crashed replica, one that was drained or removed is back in the next run.
         for name in current.replicas {
             let is_added = !self.first_setup.replicas.contains(&name) && !chosen.replicas.contains(&name);
@@ -214,6 +222,7 @@ impl LiveSession {
                 chosen.replicas.push(name);
             }
         }
+
         if current.schedules != self.first_setup.schedules {
             chosen.schedules = current.schedules;
         }
@@ -225,9 +234,11 @@ impl LiveSession {
         for action in opening {
             self.perform(ListedMove::now(action), None).await?;
         }
+
         let mut history = self.history.lock().await;
         history.player.move_list.opening_len = history.player.move_list.moves.len();
         self.publish_summary(MoveSummary::of(&history.player.move_list, None));
+
         history.player.wait_for(&self.env(), &StartCondition::Replies).await
     }
 
@@ -249,6 +260,7 @@ impl LiveSession {
                 self.perform(ListedMove::now(action), Some(0)).await?;
                 continue;
             };
+
             loop {
                 let mut replicas_with_move = Vec::new();
                 for name in replicas {
@@ -259,6 +271,7 @@ impl LiveSession {
                 if replicas_with_move.is_empty() {
                     break;
                 }
+
                 self.perform(ListedMove::now(Action::step(&replicas_with_move, None)), Some(0)).await?;
                 if until.is_none() {
                     break;
@@ -304,9 +317,11 @@ impl LiveSession {
     pub async fn wait_until_quiet(&self) {
         let env = self.env();
         let names = env.replicas.names();
+
         // A paused or crashed replica answers with an error, and is at rest too.
         let replicas = join_all(names.iter().map(|name| actions::has_move(&env, name, None)));
         self.close_token.run_until_cancelled(replicas).await;
+
         // A paused store cannot be read.
         _ = timeout(SETTLE_TIMEOUT, self.settle()).await;
         self.wait_for_judge().await;
@@ -316,9 +331,13 @@ impl LiveSession {
     /// If the judge waits for that, this waits as long, and logs that it did.
     pub(super) async fn wait_for_judge(&self) {
         let mut judge = Judge::default();
-        self.log().after(0).iter().for_each(|event| judge.push(event));
+        for event in self.log().after(0) {
+            judge.push(&event);
+        }
+
         let Some(until_us) = judge.waits_until_us() else { return };
         sleep(Duration::from_micros(until_us.saturating_sub(clock::now_us()))).await;
+
         let _between_actions = self.history.lock().await;
         if !self.is_over() {
             // Step number 0 marks an internal step.
@@ -330,22 +349,31 @@ impl LiveSession {
     /// script began, and the action is refused if the learner has used undo since then.
     async fn perform(&self, listed_move: ListedMove, script_undo_count: Option<u32>) -> Result<u32, ActionError> {
         let mut history = self.history.lock().await;
-        if self.is_over() || script_undo_count.is_some_and(|undo_count| undo_count != history.undo_count) {
+        if self.is_over() {
             return Err(ActionError::Ended);
         }
+        if let Some(undo_count) = script_undo_count
+            && undo_count != history.undo_count
+        {
+            return Err(ActionError::Ended);
+        }
+
         let env = self.env();
         let player = &mut history.player;
         if script_undo_count.is_none() {
             player.record_time(&env);
         }
+
         let step = player.step + 1;
-        let Some(result) = self.close_token.run_until_cancelled(Box::pin(player.play(&env, listed_move))).await else {
+        let playing = Box::pin(player.play(&env, listed_move));
+        let Some(result) = self.close_token.run_until_cancelled(playing).await else {
             if player.step == step {
                 env.recorder.note(Kind::StepEnded { step, problem: Some(ActionError::Ended.problem()) });
             }
             return Err(ActionError::Ended);
         };
         result?;
+
         self.publish_summary(MoveSummary::of(&player.move_list, None));
         Ok(step)
     }

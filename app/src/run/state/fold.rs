@@ -19,15 +19,19 @@ impl RunProjection {
         if event.seq <= self.seq {
             return;
         }
+
         self.seq = event.seq;
         self.at_us = self.at_us.max(event.at_us);
+
         self.judge.push(event);
         self.verdict.take();
         self.track_lease(&event.kind);
+
         if matches!(event.kind, Kind::Undone { .. }) {
             self.reset_after_undo();
         }
         self.situation.observe(event);
+
         match &event.source {
             Source::Runner => self.push_runner_event(event),
             Source::Replica { name, incarnation } => self.push_replica_event(event, name, *incarnation),
@@ -64,6 +68,7 @@ impl RunProjection {
         self.setup_periods = vec![SetupPeriod::new(at_us, setup)];
         self.setup = setup.clone();
         self.catalog = catalog.to_vec();
+
         for name in &setup.replicas {
             self.replicas.entry(name.clone()).or_default();
         }
@@ -108,6 +113,7 @@ impl RunProjection {
             Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
             Kind::StepBegan { step, action } => {
                 (self.steps, self.step_seq) = (self.steps.max(*step), event.seq);
+
                 if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
                     for name in names {
                         if let Some(replica) = self.replicas.get_mut(name) {
@@ -115,6 +121,7 @@ impl RunProjection {
                         }
                     }
                 }
+
                 if let Some(logged) = LoggedAction::of_action(event.seq, at_us, action) {
                     self.recent.add_action(logged);
                 }
@@ -134,7 +141,12 @@ impl RunProjection {
             // After a successful action, hide the notice that an earlier action was refused.
             Kind::StepEnded { problem: None, .. } => {
                 self.replicas.retain(|name, _| !self.situation.was_removed(name));
-                self.trouble.take_if(|(seq, problem)| problem.whose == Blame::Yours && *seq < self.step_seq);
+                if let Some((seq, problem)) = &self.trouble
+                    && problem.whose == Blame::Yours
+                    && *seq < self.step_seq
+                {
+                    self.trouble = None;
+                }
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
             Kind::Ended { why } => self.ended = Some(*why),
@@ -160,11 +172,14 @@ impl RunProjection {
 
     /// If `slot` is the newest of its cron schedule, stores it as the latest.
     fn record_latest_slot(&mut self, event: &Event, slot: &Slot) {
-        let latest = self.slots.get(&slot.schedule);
-        if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
-            self.slots.insert(slot.schedule.clone(), slot.clone());
-            self.recent.tick_seq = event.seq;
+        if let Some(latest) = self.slots.get(&slot.schedule)
+            && latest.fire_ms >= slot.fire_ms
+        {
+            return;
         }
+
+        self.slots.insert(slot.schedule.clone(), slot.clone());
+        self.recent.tick_seq = event.seq;
     }
 
     fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut AttemptView> {
@@ -173,16 +188,20 @@ impl RunProjection {
 
     fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
         let at_us = event.at_us;
+
         let mut machine = None;
         if let Some(attempt) = event.kind.attempt().and_then(|id| self.attempt_mut(id)) {
             attempt.apply(event);
-            machine =
-                matches!(event.kind, Kind::Sent { .. } | Kind::EffectSent { .. }).then(|| attempt.machine.clone());
+            if matches!(event.kind, Kind::Sent { .. } | Kind::EffectSent { .. }) {
+                machine = Some(attempt.machine.clone());
+            }
         }
         if let Some(replica) = self.replicas.get_mut(name) {
             replica.track_retries(&event.kind);
         }
+
         self.command_log.push_replica_event(event, name, incarnation, machine);
+
         match &event.kind {
             Kind::CatalogBound { catalog } => {
                 self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
@@ -200,6 +219,7 @@ impl RunProjection {
             Kind::SlotDue { attempt, slot, lock, .. } => {
                 self.record_latest_slot(event, slot);
                 let replica = self.replicas.entry(name.to_owned()).or_default();
+
                 // If the replica is still working on the previous slot, it skips the new one. Keep showing the running
                 // attempt.
                 let is_busy = replica.attempts.get(&slot.schedule).is_some_and(|previous| {
@@ -220,20 +240,22 @@ impl RunProjection {
             self.tables.push(event, endpoint);
             return;
         };
+
         if self.is_lock_store(endpoint, event.at_us) {
             self.locks.entry(reading.lock.clone()).or_default().update(&reading);
         }
     }
 
     fn push_sink_event(&mut self, event: &Event) {
-        if let Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } = &event.kind {
-            let is_older = self.slots.get(&slot.schedule).is_some_and(|latest| latest.fire_ms > slot.fire_ms);
-            if is_older && *nth > 1 && *answer == EffectAnswer::Accepted {
-                self.late_repeat = Some((event.seq, slot.clone()));
-            }
-            let (attempt, slot, answer) = (attempt.clone(), slot.clone(), answer.clone());
-            self.recent.add_effect(RecordedPayment { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
+        let Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } = &event.kind else { return };
+
+        let is_older = self.slots.get(&slot.schedule).is_some_and(|latest| latest.fire_ms > slot.fire_ms);
+        if is_older && *nth > 1 && *answer == EffectAnswer::Accepted {
+            self.late_repeat = Some((event.seq, slot.clone()));
         }
+
+        let (attempt, slot, answer) = (attempt.clone(), slot.clone(), answer.clone());
+        self.recent.add_effect(RecordedPayment { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
     }
 
     /// Records a change of strategy or guard.
@@ -243,20 +265,23 @@ impl RunProjection {
             self.lock_store_since_us = at_us;
             self.locks.clear();
         }
+
         self.setup_periods.push(SetupPeriod::new(at_us, setup));
     }
 
     /// Whether the current strategy keeps its locks in `endpoint`. Returns false if the run switched to that store only
     /// after `at_us`.
     fn is_lock_store(&self, endpoint: Endpoint, at_us: u64) -> bool {
-        let lock_place = self.strategy().map(|info| info.lock_at);
-        at_us >= self.lock_store_since_us
-            && match lock_place {
-                Some(LockAt::LeaseObject | LockAt::EtcdQueue) => endpoint == Endpoint::Etcd,
-                Some(LockAt::ZooKeeperQueue) => endpoint == Endpoint::ZooKeeper,
-                Some(LockAt::Keys { .. } | LockAt::Queue) => matches!(endpoint, Endpoint::Redis(_)),
-                Some(LockAt::Nowhere | LockAt::Hidden) => false,
-                _ => endpoint == Endpoint::Postgres,
-            }
+        if at_us < self.lock_store_since_us {
+            return false;
+        }
+
+        match self.strategy().map(|info| info.lock_at) {
+            Some(LockAt::LeaseObject | LockAt::EtcdQueue) => endpoint == Endpoint::Etcd,
+            Some(LockAt::ZooKeeperQueue) => endpoint == Endpoint::ZooKeeper,
+            Some(LockAt::Keys { .. } | LockAt::Queue) => matches!(endpoint, Endpoint::Redis(_)),
+            Some(LockAt::Nowhere | LockAt::Hidden) => false,
+            _ => endpoint == Endpoint::Postgres,
+        }
     }
 }

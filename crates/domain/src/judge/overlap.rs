@@ -37,20 +37,17 @@ pub(super) enum OpenSections {
 pub(super) fn find(view: &FactsView, open: OpenSections) -> Vec<Finding> {
     let mut by_schedule: BTreeMap<&str, Vec<SectionSpan>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
-        if let (Some(lock), Some(start)) = (attempt.lock.as_deref(), attempt.entered) {
-            let (earliest_end_us, latest_end_us) = end_bounds_us(view, id, attempt, start, open);
-            by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(SectionSpan {
-                id,
-                lock,
-                start,
-                earliest_end_us,
-                latest_end_us,
-            });
-        }
+        let (Some(lock), Some(start)) = (attempt.lock.as_deref(), attempt.entered) else { continue };
+        let (earliest_end_us, latest_end_us) = end_bounds_us(view, id, attempt, start, open);
+
+        let section = SectionSpan { id, lock, start, earliest_end_us, latest_end_us };
+        by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(section);
     }
+
     let mut found = Vec::new();
     for (_, mut sections) in by_schedule {
         sections.sort_by_key(|section| (section.start.at_us, section.start.seq));
+
         // Group the open critical sections by slot, to save comparisons. A slot's lock conflicts only with locks for
         // the same slot or for the whole schedule.
         let mut open_by_slot: BTreeMap<Option<i64>, Vec<&SectionSpan>> = BTreeMap::new();
@@ -58,6 +55,7 @@ pub(super) fn find(view: &FactsView, open: OpenSections) -> Vec<Finding> {
             if found.len() >= MAX_OVERLAPS {
                 break;
             }
+
             let slot = Job::of_lock(section.lock).fire_ms;
             let mut collect_overlaps = |others: &mut Vec<&SectionSpan>| {
                 others.retain(|other| other.latest_end_us > section.start.at_us);
@@ -68,13 +66,17 @@ pub(super) fn find(view: &FactsView, open: OpenSections) -> Vec<Finding> {
                 None => open_by_slot.values_mut().for_each(collect_overlaps),
                 Some(_) => {
                     for slot in [None, slot] {
-                        open_by_slot.get_mut(&slot).map(&mut collect_overlaps);
+                        if let Some(others) = open_by_slot.get_mut(&slot) {
+                            collect_overlaps(others);
+                        }
                     }
                 }
             }
+
             open_by_slot.entry(slot).or_default().push(section);
         }
     }
+
     found.retain(|finding: &Finding| finding.until_us >= view.findings_since_us);
     found.sort_by_key(|finding| (finding.from_us, finding.last_event_seq()));
     found
@@ -90,14 +92,17 @@ fn end_bounds_us(
 ) -> (u64, u64) {
     let facts = view.facts;
     let process = facts.processes.of_attempt(id);
+
     let logged_end = attempt.left.or(process.and_then(|process| process.gone)).or(facts.ended);
     if let Some(end) = logged_end {
         return (end.at_us, end.until_us);
     }
+
     if open == OpenSections::UntilNow {
         let end_us = facts.now_us.saturating_add(1);
         return (end_us, end_us);
     }
+
     // A replica that is paused or waits at a gate cannot have left its critical section. Any other replica may
     // have left since its latest event, because its `left` event may still be in flight.
     let is_held_up = attempt.gates > 0 || process.is_some_and(|process| process.is_stopped);
@@ -113,12 +118,15 @@ fn intersect(a: &SectionSpan, b: &SectionSpan) -> Option<Finding> {
     if until_us <= from_us {
         return None;
     }
+
     let certain = a.earliest_end_us.min(b.earliest_end_us) > a.start.until_us.max(b.start.until_us);
+
     let (first, second) = display_names(a.id, b.id);
     let ms = until_us.saturating_sub(from_us) / 1000;
     let duration = if ms == 0 { "less than 1 ms".to_owned() } else { format!("{ms} ms") };
     let verb = if certain { "were both" } else { "may both have been" };
     let job = if a.lock == b.lock { a.lock } else { Job::of_lock(a.lock).schedule };
     let text = format!("{first} and {second} {verb} running {job} for {duration}");
+
     Some(Finding { events: vec![a.start.seq, b.start.seq], certain, from_us, until_us, text })
 }

@@ -43,10 +43,13 @@ fn run() -> io::Result<()> {
     // of a process group, for example when `aegis warden` was started by hand.
     let _ = nix::unistd::setsid();
     processes::become_subreaper()?;
+
     let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut processes = ProcessTable::default();
+
     let served = runtime.block_on(serve(socket, &mut processes));
+
     processes.kill_families(|_, _| true);
     kill_everything();
     served
@@ -57,6 +60,7 @@ async fn serve(socket: UnixStream, processes: &mut ProcessTable) -> io::Result<(
     let mut child_exited = signal(SignalKind::child())?;
     let mut check_interval = tokio::time::interval(CHECK_INTERVAL);
     check_interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+
     sender.send(&WardenMessage::Ready, &[]).await?;
     loop {
         tokio::select! {
@@ -71,6 +75,7 @@ async fn serve(socket: UnixStream, processes: &mut ProcessTable) -> io::Result<(
             _ = child_exited.recv() => {}
             _ = check_interval.tick(), if processes.has_pending_pause() => {}
         }
+
         processes.update();
         for message in std::mem::take(&mut processes.outbox) {
             sender.send(&message, &[]).await?;
@@ -85,6 +90,7 @@ fn kill_everything() {
         for pid in processes::children_of(std::process::id()) {
             let _ = kill(Pid::from_raw(pid as i32), Signal::SIGKILL);
         }
+
         if let Err(Errno::ECHILD) = waitpid(None, None) {
             return;
         }
@@ -154,14 +160,13 @@ impl ProcessTable {
             },
             WardenOperation::Continue { process } => {
                 self.pending_pauses.retain(|pause| pause.process != process);
+
                 // Resume the descendants first. While the parent is stopped it cannot reap them, so their pids stay
                 // valid.
-                for pid in self
-                    .managed
-                    .get(&process)
-                    .map_or(Vec::new(), |managed| processes::descendants_of(managed.pid.as_raw() as u32))
-                {
-                    let _ = kill(Pid::from_raw(pid as i32), Signal::SIGCONT);
+                if let Some(managed) = self.managed.get(&process) {
+                    for pid in processes::descendants_of(managed.pid.as_raw() as u32) {
+                        let _ = kill(Pid::from_raw(pid as i32), Signal::SIGCONT);
+                    }
                 }
                 self.signal(process, Signal::SIGCONT)
             }
@@ -180,6 +185,7 @@ impl ProcessTable {
                 Signal::try_from(signal).map_err(RequestError::Signal).and_then(|signal| self.signal(process, signal))
             }
         };
+
         self.outbox.push(match result {
             Ok(()) => WardenMessage::Done { request },
             Err(why) => WardenMessage::Failed { request, why: why.to_string() },
@@ -202,23 +208,27 @@ impl ProcessTable {
                 Platform::Portable => self.kill_families(|_, managed| managed.exit.is_some()),
             }
         }
-        let pauses = std::mem::take(&mut self.pending_pauses);
-        self.pending_pauses = pauses.into_iter().filter_map(|pause| self.poll_pause(pause)).collect();
+
+        for pause in std::mem::take(&mut self.pending_pauses) {
+            if let Some(pause) = self.poll_pause(pause) {
+                self.pending_pauses.push(pause);
+            }
+        }
+
+        // A process counts as exited only once its orphans are gone too.
         if !self.orphans.is_empty() {
             return;
         }
+
         let exited: Vec<Id> =
             self.managed.iter().filter(|(_, managed)| managed.exit.is_some()).map(|(id, _)| *id).collect();
         for process in exited {
             if let Some(ManagedProcess { exit: Some(exit), .. }) = self.managed.remove(&process) {
                 self.outbox.push(WardenMessage::Exited { process, exit });
             }
-            self.pending_kills.retain(|&(request, killed)| {
-                if killed == process {
-                    self.outbox.push(WardenMessage::Done { request });
-                }
-                killed != process
-            });
+            for (request, _) in self.pending_kills.extract_if(.., |(_, killed)| *killed == process) {
+                self.outbox.push(WardenMessage::Done { request });
+            }
         }
     }
 
@@ -232,6 +242,7 @@ impl ProcessTable {
                 Ok(WaitStatus::StillAlive) | Err(_) => return has_reaped,
                 Ok(_) => continue,
             };
+
             has_reaped = true;
             self.orphans.remove(&pid);
             if let Some(managed) =
@@ -246,9 +257,8 @@ impl ProcessTable {
     /// kernel reparents them before their parent can be reaped.
     fn kill_orphans(&mut self) {
         for pid in processes::children_of(std::process::id()).into_iter().map(|pid| Pid::from_raw(pid as i32)) {
-            if !self.managed.values().any(|managed| managed.pid == pid && managed.exit.is_none())
-                && self.orphans.insert(pid)
-            {
+            let is_managed = self.managed.values().any(|managed| managed.pid == pid && managed.exit.is_none());
+            if !is_managed && self.orphans.insert(pid) {
                 self.outbox.push(WardenMessage::Orphaned { pid: pid.as_raw() as u32 });
                 let _ = kill(pid, Signal::SIGKILL);
             }
@@ -260,10 +270,12 @@ impl ProcessTable {
         if Platform::current() == Platform::Linux {
             return;
         }
+
         let chosen = self.managed.iter().filter(|(id, managed)| is_chosen(**id, managed));
         let warden = std::process::id();
         let chosen: Vec<_> =
             chosen.map(|(id, managed)| ProcessFamily { warden, id: *id, root: managed.pid.as_raw() as u32 }).collect();
+
         for pid in families::kill_all(&chosen) {
             if chosen.iter().all(|family| family.root != pid) {
                 self.outbox.push(WardenMessage::Orphaned { pid });
@@ -281,6 +293,7 @@ impl ProcessTable {
             });
             return None;
         };
+
         let root = pid.as_raw() as u32;
         // Stop the parent process first, so that it cannot start or reap children while they are being stopped.
         if processes::running_among(vec![root]).is_empty() {
@@ -293,6 +306,7 @@ impl ProcessTable {
                 let _ = kill(Pid::from_raw(pid as i32), Signal::SIGSTOP);
             }
         }
+
         if pause.since.elapsed() > PAUSE_TIMEOUT {
             self.outbox.push(WardenMessage::Failed {
                 request,
@@ -317,6 +331,7 @@ fn spawn(
         io::Error::new(io::ErrorKind::InvalidInput, "the request to start a process came without its file descriptors")
     };
     let [stdin, stdout, stderr] = descriptors.ok_or_else(missing)?;
+
     let mut command = Command::new(program);
     command.args(args).env_clear().envs(env.iter().map(|(key, value)| (key, value))).current_dir(folder);
     command.stdin(Stdio::from(stdin)).stdout(Stdio::from(stdout)).stderr(Stdio::from(stderr));
@@ -326,5 +341,6 @@ fn spawn(
     if Platform::current() == Platform::Portable {
         families::make_root(&mut command, id);
     }
+
     Ok(command.spawn()?.id())
 }

@@ -64,6 +64,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     // Resolve the aliases that `role` steps have assigned, so that the log has the replicas' real names.
     let action = &action.clone().renamed(|name| env.state().aliases.resolve(name));
     env.recorder.note(Kind::StepBegan { step, action: action.clone() });
+
     let mut result = if let Err(obstacle) = check(env, action) {
         Err(obstacle.into())
     } else if env.is_live() {
@@ -75,6 +76,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
             why = env.stores.wait_for_crash() => Err(ActionError::Lab(why)),
         }
     };
+
     if result.is_ok() {
         result = Box::pin(pass_time::age_stores(env)).await;
     }
@@ -82,6 +84,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
         Box::pin(lockstep::wait_until_quiescent(env)).await;
         result = Box::pin(waiters::take_turns(env)).await;
     }
+
     let problem = result.as_ref().err().map(ActionError::problem);
     env.recorder.note(Kind::StepEnded { step, problem });
     result

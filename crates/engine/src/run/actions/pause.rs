@@ -9,6 +9,7 @@ use crate::run::error::ActionError;
 pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
         let (requested_us, confirmed_us) = env.replicas.pause(name).await?;
+
         let fault = Fault::Pause { process: ProcessName::Replica(name.clone()) };
         env.begin_fault(fault, requested_us, Some(confirmed_us));
     }

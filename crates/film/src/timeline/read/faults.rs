@@ -44,7 +44,10 @@ impl FaultTracker {
     /// When a replica's process ended, unless a fault on its links may have hidden that from its store.
     pub fn visible_exit_ms(&self, replica: &str) -> Option<i64> {
         let is_hidden = self.bars.iter().any(|fault_bar| fault_bar.faults[0].replica() == Some(replica));
-        self.down_bars.get(replica).filter(|_| !is_hidden).map(|bar| bar.since_ms)
+        if is_hidden {
+            return None;
+        }
+        Some(self.down_bars.get(replica)?.since_ms)
     }
 
     pub fn has_fault(&self, replica: &str) -> bool {
@@ -120,18 +123,21 @@ impl TimelineReader<'_> {
 
     fn begin_fault_bar(&mut self, fault: &Fault) {
         self.faults.active_faults.push(fault.clone());
+
         // A standby's link has its primary in the place of a replica.
         let is_of_standby = link_of(fault).is_some_and(|(_, to)| to.primary().is_some());
-        let lane = match fault.replica().filter(|_| !is_of_standby) {
-            Some(replica) => self.lane(replica),
-            None => self.store_lane(),
+        let lane = match fault.replica() {
+            Some(replica) if !is_of_standby => self.lane(replica),
+            _ => self.store_lane(),
         };
+
         match fault {
             Fault::Kill { .. } => self.holds.store_fault = Some("the outage"),
             Fault::Restart { .. } => self.holds.store_fault = Some("the restart"),
             Fault::Failover { .. } => self.holds.store_fault = Some("the failover"),
             _ => {}
         }
+
         let can_share_bar = |other: &FaultBar| {
             let is_recent = self.now_ms.abs_diff(other.bar.since_ms) <= SHARED_BAR_WINDOW_MS
                 && other.active_count == other.faults.len();
@@ -163,20 +169,25 @@ impl TimelineReader<'_> {
         let Some(index) = self.faults.bars.iter().rposition(|fault_bar| fault_bar.faults.contains(fault)) else {
             return;
         };
+
         self.faults.bars[index].active_count -= 1;
-        if self.faults.bars[index].active_count == 0 {
-            let FaultBar { bar, mut words, .. } = self.faults.bars.remove(index);
-            let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
-            if let Some(time) = self.duration(&bar).filter(|_| has_length) {
-                words.insert(0, format!("{} for {time}", words[0]));
-            }
-            // A store that is back has restarted, as its card says.
-            if let Fault::Kill { process: ProcessName::Store(store) } = fault {
-                let [before, now] = ["crashes", "restarts"].map(|verb| format!("{} {verb}", self.title(*store)));
-                words = words.iter().map(|text| text.replacen(&before, &now, 1)).collect();
-            }
-            self.end(&bar, words);
+        if self.faults.bars[index].active_count > 0 {
+            return;
         }
+
+        let FaultBar { bar, mut words, .. } = self.faults.bars.remove(index);
+        let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
+        if has_length && let Some(time) = self.duration(&bar) {
+            words.insert(0, format!("{} for {time}", words[0]));
+        }
+
+        // A store that is back has restarted, as its card says.
+        if let Fault::Kill { process: ProcessName::Store(store) } = fault {
+            let [before, now] = ["crashes", "restarts"].map(|verb| format!("{} {verb}", self.title(*store)));
+            words = words.iter().map(|text| text.replacen(&before, &now, 1)).collect();
+        }
+
+        self.end(&bar, words);
     }
 
     fn fault_words(&self, faults: &[Fault]) -> Vec<String> {
@@ -212,15 +223,16 @@ impl TimelineReader<'_> {
                 if self.faults.trial == Some(Trial::StoreEmptied) {
                     return vec![format!("{crash}, and loses all its keys"), crash];
                 }
-                let holder = if let Endpoint::Redis(node) = store { self.holds.holder_on(*node) } else { None };
-                return holder
-                    .map(|name| format!("{crash}, and forgets {name}’s key"))
-                    .into_iter()
-                    .chain([crash])
-                    .collect();
+                if let Endpoint::Redis(node) = store
+                    && let Some(holder) = self.holds.holder_on(*node)
+                {
+                    return vec![format!("{crash}, and forgets {holder}’s key"), crash];
+                }
+                return vec![crash];
             }
             other => (other.to_string(), "fault"),
         };
+
         vec![long, short.to_owned()]
     }
 
@@ -233,6 +245,7 @@ impl TimelineReader<'_> {
             ends.retain(is_used);
         }
         ends.sort();
+
         let (nodes, others): (Vec<Endpoint>, Vec<Endpoint>) =
             ends.into_iter().partition(|end| matches!(end, Endpoint::Redis(_)) && self.config.stores.len() > 1);
         let numbers: Vec<String> = nodes.iter().map(|node| self.title(*node).replace("node ", "")).collect();
@@ -257,31 +270,36 @@ impl TimelineReader<'_> {
     }
 
     fn begin_pause(&mut self, replica: &str) {
-        if !self.faults.has_fault(replica) {
-            let place = self.place_in_job(replica);
-            let bar = self.begin_in_replica_lane(replica, MarkKind::Pause, pause_words(None, place));
-            self.faults.pauses.insert(replica.to_owned(), (bar, place));
+        if self.faults.has_fault(replica) {
+            return;
         }
+
+        let place = self.place_in_job(replica);
+        let bar = self.begin_in_replica_lane(replica, MarkKind::Pause, pause_words(None, place));
+        self.faults.pauses.insert(replica.to_owned(), (bar, place));
     }
 
     fn end_pause(&mut self, replica: &str) {
-        if let Some((bar, place)) = self.faults.pauses.remove(replica) {
-            // The replica's card names the same time.
-            let duration = Some(self.now_ms.abs_diff(bar.since_ms)).filter(|ms| *ms >= MIN_LABELLED_MS).map(pause_span);
-            self.end(&bar, pause_words(duration, place));
-        }
+        let Some((bar, place)) = self.faults.pauses.remove(replica) else { return };
+
+        // The replica's card names the same time.
+        let ms = self.now_ms.abs_diff(bar.since_ms);
+        let duration = if ms >= MIN_LABELLED_MS { Some(pause_span(ms)) } else { None };
+        self.end(&bar, pause_words(duration, place));
     }
 
     fn stop_replica(&mut self, replica: &str, kind: MarkKind, labels: Vec<String>) {
         if self.faults.down_bars.contains_key(replica) {
             return;
         }
+
         self.end_pause(replica);
         self.stop_waiting(replica);
         // An application's process takes a moment to die, and as for the judge, its jobs last until then.
         if self.config.workload != WorkloadKind::Application {
             self.end_jobs(replica, None);
         }
+
         self.begin_in_replica_lane(replica, kind, labels);
         let bar = self.begin_in_replica_lane(replica, MarkKind::Down, words(["down"]));
         self.faults.down_bars.insert(replica.to_owned(), bar);
@@ -325,13 +343,13 @@ impl TimelineReader<'_> {
                 }
             }
             Action::Cancel(labels) => {
-                labels.iter().for_each(|name| {
-                    _ = self.begin_in_replica_lane(
+                for name in labels {
+                    self.begin_in_replica_lane(
                         name,
                         MarkKind::InstantFault,
                         words(["its job is cancelled", "cancelled"]),
-                    )
-                });
+                    );
+                }
             }
             Action::Sql(_) => {
                 _ = self.begin_item(self.store_lane(), MarkKind::InstantFault, external_command(Endpoint::Postgres))
@@ -372,13 +390,20 @@ impl TimelineReader<'_> {
             }
             _ => return,
         };
+
         let lane = replica.map_or(Lane::Top, |name| self.lane(name));
         self.begin_item(lane, MarkKind::InstantFault, labels);
     }
 }
 
 fn pause_words(duration: Option<String>, place: Option<&str>) -> Vec<String> {
-    let timed = duration.map(|time| format!("paused for {time}"));
-    let placed = place.map(|place| format!("{}, {place}", timed.as_deref().unwrap_or("paused")));
-    [placed, timed, Some("paused".to_owned())].into_iter().flatten().collect()
+    // Each wording goes in front of the shorter ones.
+    let mut words = vec!["paused".to_owned()];
+    if let Some(time) = duration {
+        words.insert(0, format!("paused for {time}"));
+    }
+    if let Some(place) = place {
+        words.insert(0, format!("{}, {place}", words[0]));
+    }
+    words
 }
