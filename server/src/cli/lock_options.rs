@@ -177,7 +177,8 @@ mod tests {
             format!("```toml\n{plain}```\n"),
         ];
         for text in typed {
-            let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
+            let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
             for bytes in [text.as_bytes(), &utf16] {
                 assert_eq!(read(bytes), Ok(vec!["mine: python3 my lock.py|-u".to_owned()]), "{text}");
             }
@@ -187,7 +188,7 @@ mod tests {
     #[test]
     fn a_mistake_is_named_with_its_place() {
         for (text, words) in [
-            ("[locks]\nmine = python3 my_lock.py", "2:8: not TOML: `python3 my_lock.py` needs quotes"),
+            ("[locks]\nmine = python3 my_lock.py", "2:8: not TOML: string values must be quoted"),
             ("[lock]\nmine = 'x'", "1:2: the file has no key `lock`, did you mean `locks`?"),
             ("mine = 'x'", "1:1: the file needs `locks`"),
             ("[locks]\nmine = ['python3', 'x.py']", "2:8: the command of `mine` must be text, not a list"),

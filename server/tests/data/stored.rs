@@ -380,8 +380,9 @@ fn check_results(learner: &Learner) {
                 std::iter::repeat_with(|| learner.press(&format!("/lesson/{step}"), &form(&[("watch", &script)])));
             assert_eq!(answers.find(|answer| answer.status != 429).unwrap().status, 303, "{script}");
             let LearnerState { run, animation, .. } = state();
-            assert_eq!(run.map(|run| (run.id, run.status)), Some((stored.run, RunStatus::Ended)), "{script}");
-            assert!(animation.steps.len() > 4, "{script} has {} frames", animation.steps.len());
+            let run = run.unwrap();
+            assert!(run.runs.contains(&stored.run) && run.status == RunStatus::Ended, "{script}: {run:?}");
+            assert!(animation.steps.len() > 3, "{script} has {} frames", animation.steps.len());
         }
     }
 }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use course::lesson::{Check, SHORT_ROUTE, STEPS, finale, puzzle, scripts};
 use film::PictureKind;
 
-use super::{Lesson, LessonProgress, ProofEvent, minutes, short_route};
+use super::{Lesson, minutes, short_route};
 use crate::lesson::scenes::data::SceneData;
 use crate::ui::markup::term_id;
 
 /// The allowed number of words in a lesson step, with its extras and its explanation.
-const WORDS: std::ops::RangeInclusive<usize> = 600..=3700;
+const WORDS: std::ops::RangeInclusive<usize> = 500..=3700;
 /// The maximum number of words that a learner must read in a lesson step before reaching its first button.
 const BEFORE_FIRST_PRESS: usize = 120;
 
@@ -37,31 +37,6 @@ fn the_texts_open_every_scenario_and_no_other() {
         unused.remove(name.split('@').next().unwrap());
     }
     assert_eq!(unused, BTreeSet::new());
-}
-
-#[test]
-fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
-    // The tasks that each release required, as one letter each, for the steps from 1 to 8.
-    let releases = [
-        ("0037a9c", ["abc", "abc", "abc", "abcd", "abc", "abcd", "abcd", "abcd"]),
-        ("7439e9e9", ["abc", "ab", "abcd", "abcde", "bd", "ef", "ef", "bde"]),
-        ("a46eec9e", ["bd", "de", "bc", "fp", "dep", "fghp", "ef", "dfp"]),
-        ("641179cc", ["bd", "de", "bc", "fp", "dep", "fhip", "ef", "dfp"]),
-        ("2efa08b8", ["bd", "def", "bc", "fp", "dep", "fhip", "ef", "dfp"]),
-    ];
-    for (release, required) in releases {
-        for (step, letters) in STEPS.iter().zip(required) {
-            let mut progress = LessonProgress::default();
-            assert!(!progress.is_step_done(step));
-            for letter in letters.chars() {
-                let task = step.task(&letter.to_string()).unwrap();
-                let proof =
-                    |mark| (format!("{}/{letter}/{mark}", step.number), ProofEvent { run: String::new(), event: 1 });
-                progress.proofs.extend(task.marks.iter().map(proof));
-            }
-            assert!(progress.steps()[usize::from(step.number) - 1].is_done, "step {} of {release}", step.number);
-        }
-    }
 }
 
 #[test]

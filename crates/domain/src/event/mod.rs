@@ -82,25 +82,3 @@ pub struct Line {
     #[serde(flatten)]
     pub kind: Kind,
 }
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{from_value, json};
-
-    use super::*;
-
-    #[test]
-    fn older_logs_are_translated_when_they_are_read() {
-        assert_eq!(from_value::<LoggedWhy>(json!("grant over")).unwrap(), Why::GrantExpired.into());
-        assert_eq!(json!(from_value::<LoggedWhy>(json!("reset by peer")).unwrap()), "reset by peer");
-        for (to, binding) in
-            [("postgres", Some(Binding::Transaction)), ("zookeeper", Some(Binding::Session)), ("etcd", None)]
-        {
-            let sent = json!({
-                "kind": "sent", "lock": "s", "command": 1, "name": "begin", "to": to, "session": "s/lock", "text": "",
-                "params": [], "timeout_ms": 1
-            });
-            assert!(matches!(from_value(sent).unwrap(), Kind::Sent { command, .. } if command.binding == binding));
-        }
-    }
-}

@@ -3,7 +3,8 @@
 use super::node::Table;
 use super::problems::Problems;
 
-const TOP_LEVEL_KEYS: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
+const TOP_LEVEL_KEYS: [&str; 9] =
+    ["version", "schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
 const SETUP_KEYS: [&str; 26] = [
     "strategy",
     "lease_ms",

@@ -109,8 +109,7 @@ fn valid_steps_are_accepted() {
 #[test]
 fn wrong_keys_and_values_name_what_is_allowed() {
     assert_snapshot!(file("name = \"x\ntitle = 3"), @r#"
-    bad.toml:1:10: not TOML: this text has no closing quote
-        allowed: `"` at its end
+    bad.toml:1:10: not TOML: invalid basic string, expected `"`
     "#);
     assert_snapshot!(file("name = \"Bad Name\"\n"), @r#"
     bad.toml:1:1: a scenario needs `title`
@@ -565,4 +564,11 @@ fn step_takes_a_list_and_no_message_offers_one_where_it_is_refused() {
     }
     assert!(file(r#"step = ["A", "Z"]"#).unwrap_err()[0].what.contains('Z'));
     assert!(file(r#"wait = { blocked = ["A", "B"] }"#).unwrap_err()[0].allowed.starts_with("one name"));
+}
+
+#[test]
+fn a_newer_file_is_refused_for_its_version_alone() {
+    let newer = domain::format::VERSION + 1;
+    let refusal = file(&format!("version = {newer}\nname = 'x'\nkey_of_the_future = 1"));
+    assert_eq!(refusal, format!("bad.toml:1:11: {}", domain::format::NewerFormat(newer)));
 }

@@ -3,7 +3,7 @@
 #[path = "../../../../tests/sample/mod.rs"]
 mod sample;
 
-use domain::action::Action;
+use domain::event::{Kind, Source};
 use domain::outcome::TickOutcome;
 
 use super::*;
@@ -83,7 +83,8 @@ fn scrubbing_keeps_the_job_and_picking_an_event_shows_its_own() {
 fn undo_takes_back_the_outcome_and_the_commands() {
     with_lab(Setup::default(), |state, mut log| {
         assert_eq!(outcome(state), Some(TickOutcome::Twice));
-        log.step(3000.0, Action::Reset);
+        let undone = Kind::Undone { wall_ms: 0, setup: Box::default(), catalog: Vec::new() };
+        log.record(3000.0, Source::Runner, undone);
         log.due(4000.0, "A", SETTLE);
         receive(state, &log);
         assert_eq!(outcome(state), None);

@@ -121,8 +121,8 @@ mod tests {
     fn an_invalid_file_is_refused_with_advice() {
         for (right, wrong, says) in [
             ("300000", "5", "60000, 300000, 3600000"),
-            ("= true", "= on", "`true` or `false`"),
-            ("[scripts]\n", "[scripts]\ndone_mark = true\n", "under `[settings]`"),
+            ("= true", "= 'on'", "`true` or `false`"),
+            ("[scripts]\n", "[scripts]\ndone_mark = true\n", "no key `done_mark`"),
             ("renew =", "extend =", "renew"),
             ("  return redis.call('DEL'", "---\n", "three dashes"),
             ("return 1", &" ".repeat(5000), "4096 bytes"),

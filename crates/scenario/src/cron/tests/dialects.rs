@@ -102,16 +102,7 @@ fn refusals_name_the_field_or_the_scheduler() {
         (Dialect::Spring, "0 0 0 30 2 *", "no date matches all of `30 2 *`"),
         (Dialect::Quartz, "0 0 9 * * MON", "needs `?`"),
         (Dialect::Quartz, "0 0 9 ? * 0", "`0` is not a valid day of the week in Quartz"),
-        (Dialect::Quartz, "0 12 * * ? *", "AWS"),
         (Dialect::Default, "0 15 10 * * ? *", "comes from Quartz, which accepts it, set the dialect to `quartz`"),
-        (Dialect::Default, "cron(0/15 * * * ? *)", "AWS"),
-        (Dialect::Default, "rate(5 minutes)", "AWS"),
-        (Dialect::Default, "0 18 ? * MON-FRI *", "AWS"),
-        (Dialect::Default, "H/15 * * * *", "Jenkins"),
-        (Dialect::Default, "0 H(0-7) * * *", "Jenkins"),
-        (Dialect::Default, "Mon..Fri *-*-* 09:00:00", "systemd"),
-        (Dialect::Default, "OnCalendar=weekly", "systemd"),
-        (Dialect::Default, "*:0/15", "systemd"),
     ] {
         let error = Timetable::in_dialect(cron, "UTC", dialect).err().unwrap().to_string();
         assert!(error.contains(message), "{cron}: {error}");

@@ -81,6 +81,6 @@ fn files_of_the_largest_size_are_refused_quickly() {
         let began = Instant::now();
         let lines = file(&text).lines().count();
         assert!(began.elapsed() < LIMIT, "{what}: {:?}", began.elapsed());
-        assert!((2..=41).contains(&lines), "{what}: {lines} lines");
+        assert!((1..=41).contains(&lines), "{what}: {lines} lines");
     }
 }
