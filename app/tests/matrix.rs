@@ -57,7 +57,7 @@ fn colour_shows_the_outcome_and_words_compare_the_guess() {
 }
 
 #[test]
-fn guess_of_an_earlier_release_stays_visible_and_keeps_its_meaning() {
+fn guess_of_covered_stays_visible_and_keeps_its_meaning() {
     check(guessed(Guess::Covered(true), result(Once)), &["You said “covered”"], &[]);
     check(guessed(Guess::Covered(false), result(Once)), &["You were right"], &[]);
     check(ShownCell { guess: Some(Guess::Covered(false)), ..open("none") }, &["You said “not covered”", "Run it"], &[]);

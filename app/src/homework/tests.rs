@@ -172,7 +172,7 @@ fn failed_in(schedule: &str) -> Graded {
 }
 
 #[test]
-fn every_story_has_its_result_unless_an_earlier_release_stopped_before_it() {
+fn every_story_has_its_result_unless_the_grading_stopped_before_it() {
     let page = |graded| render(&shown("choose", exercise("choose").unwrap().starter, graded));
     let counts =
         |html: &str| ["passed", "failed", "not run"].map(|word| html.matches(&format!("\"r\">{word}<")).count());

@@ -73,7 +73,7 @@ fn read_request(args: &Args) -> Result<GradeRequest, Vec<String>> {
     let name = args.exercise.as_deref().unwrap_or_default();
     let Some(exercise) = exercise(name) else {
         let names: Vec<_> = EXERCISES.iter().map(|exercise| exercise.slug).collect();
-        return Err(vec![format!("there is no exercise {name:?}; the exercises are {}", names.join(", "))]);
+        return Err(vec![format!("there is no exercise {name:?}; give one of these names: {}", names.join(", "))]);
     };
     let file = args.file.clone().unwrap_or_default();
     if exercise.language == Language::Program {

@@ -249,19 +249,20 @@ impl Tutor {
     }
 }
 
-/// A scene is complete once all its marks are proved. One without goals is also complete if each of its runs has a
-/// result, and it has nothing left to prove for finishing the step.
+/// A scene is complete once all its marks are proved, unless a switch still offers another run. One without goals is
+/// also complete if each of its runs has a result, and it has nothing left to prove for finishing the step.
 fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, results: &progress::Results) -> bool {
     let Some(rules) = step.scene(&scene.id) else {
         return step.task_of_tab(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
     };
 
     let has_proof = |(task, mark)| progress.proof(step.number, task, mark).is_some();
-    if rules.marks().next().is_some() && rules.marks().all(has_proof) {
-        return true;
-    }
+    let has_all_marks = rules.marks().next().is_some() && rules.marks().all(has_proof);
     if !rules.goals.is_empty() {
-        return false;
+        return has_all_marks;
+    }
+    if has_all_marks && !scene.picture.has_switches() {
+        return true;
     }
 
     let is_proved = rules.marks().filter(|(task, _)| step.required.contains(task)).all(|(task, mark)| {

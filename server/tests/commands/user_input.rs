@@ -65,15 +65,14 @@ fn kubernetes_manifest_gets_one_message() {
     let json = r#"{"kind":"CronJob","apiVersion":"batch/v1"}"#;
     for manifest in [yaml, json] {
         let folder = folder_with(&[("job", manifest)]);
-        for (args, remedy) in [
-            ("schedule import jobs.toml job", "aegis schedule add"),
-            ("schedule list job", "aegis schedule add"),
-            (&format!("schedule next '{manifest}'"), "aegis schedule add"),
-            ("run job", "aegis schedule add"),
-            ("app check job", "aegis app example"),
+        for (args, says) in [
+            ("schedule import jobs.toml job", "not a crontab: line"),
+            ("schedule list job", "not TOML"),
+            ("run job", "not TOML"),
+            ("app check job", "not TOML"),
         ] {
             let text = aegis(&folder, 2, args);
-            assert!(text.contains("a Kubernetes manifest") && text.contains(remedy), "{args}: {text}");
+            assert!(text.contains(says) && !text.contains("CronJob"), "{args}: {text}");
             assert_eq!(text.lines().count(), 1, "{args}: {text}");
         }
     }

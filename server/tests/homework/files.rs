@@ -118,5 +118,5 @@ fn grade_lists_exercises_in_page_order_and_takes_no_numbers() {
 
     let refused = Command::new(aegis()).args(["grade", "1", "answer.lua"]).output().unwrap();
     let error = String::from_utf8(refused.stderr).unwrap();
-    assert!(refused.status.code() == Some(2) && error.contains("the exercises are acquire, "), "{error}");
+    assert!(refused.status.code() == Some(2) && error.contains("these names: acquire, "), "{error}");
 }

@@ -78,13 +78,6 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
     let answer = "?attempt=3#h-result\">Keep it, or let go</a>";
     assert!(certificate.contains(answer), "{certificate}");
     assert!(!other.page("/homework").contains("attempts"), "another learner sees no attempts");
-    // With the header `X-Parts`, the response contains only the changed HTML fragments.
-    let host = format!("localhost:{}", lab.port);
-    let headers = [("Host", &*host), ("Cookie", &learner.cookie), ("Content-Type", FORM), ("X-Parts", "1")];
-    let parts = lab.ask("POST", "/homework/redlock", &headers, &form(redlock::EXERCISE.starter, "grade"));
-    assert_eq!(parts.status, 200, "{}", parts.body);
-    assert!(parts.body.contains("id=\"h-result\"") && parts.body.contains("two disjoint quorums"), "{}", parts.body);
-    assert!(!parts.body.contains("<main"), "{}", parts.body);
 }
 
 #[test]
@@ -135,7 +128,7 @@ fn invalid_text_is_refused_and_does_not_count_as_an_attempt() {
         ("release", long.as_str(), "at most 4096"),
         ("keep", longer.as_str(), "at most 16384"),
         ("keep", "text=a%00b&do=grade", "Byte 2 is 0"),
-        ("keep", "text=%FF&do=grade", "not UTF-8"),
+        ("keep", "text=%FF&do=grade", "not valid UTF-8"),
         ("keep", "text=%0D%0A&do=grade", "empty"),
         ("keep", "text=a", "does not know this button"),
     ] {

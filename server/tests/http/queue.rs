@@ -30,7 +30,7 @@ fn sixteen_visitors_get_a_lab_or_a_place_in_the_queue() {
     // Neither switching to step-by-step mode nor starting a lesson may send the learner to the waiting queue, even on a
     // full server.
     assert_eq!(at(0).press("/lab", "gated=true").status, 303);
-    assert_eq!(at(9).press("/lesson/3", "open=look-then-take").status, 303);
+    assert_eq!(at(9).press("/lesson/3", "open=order-aabb").status, 303);
     assert_eq!(positions(), before);
 
     assert_eq!(at(0).press(&format!("/runs/{}/end", at(0).live_run()), "").status, 303);

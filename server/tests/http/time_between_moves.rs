@@ -204,21 +204,6 @@ fn repeated_time_counts_towards_leases_and_sessions_with_all_stores() {
 }
 
 #[test]
-fn links_of_earlier_releases_still_replay() {
-    let lab = Served::start();
-    let learner = Learner::new(&lab);
-    let setup = "strategy = \"pg-lease\"\nlease_ms = 600000\nstore_timeout_ms = 3000\nlockstep = true";
-    let moves = r#"fire = { schedule = "settle-invoices" }; step = "A"; step = { replica = "A", until = "effect" };
-        wait = { ms = 10 }; elapse = { ms = 600000 }; step = "B"; step = "B"; step = "B"; step = "A""#;
-    assert_eq!(learner.press("/lab/moves", &form(&[("setup", setup), ("do", moves)])).status, 303);
-    let run = Session { run: learner.live_run(), learner };
-    until_some("all moves", || (run.moves()["moves"] == 7).then_some(()));
-    assert_eq!(run.payers(), "BA");
-    run.back();
-    assert_eq!(run.payers(), "B");
-}
-
-#[test]
 fn link_repeats_the_expiry() {
     let lab = Served::start();
     let run = after_takeover(&lab);

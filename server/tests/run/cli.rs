@@ -81,7 +81,7 @@ fn the_exit_status_shows_the_result() {
 
     let recorded = run(data.path(), &[], &String::from_utf8(export).unwrap());
     assert_eq!(recorded.status, Some(2), "{}{}", recorded.out, recorded.errors);
-    assert!(recorded.errors.contains("recorded run"), "{}", recorded.errors);
+    assert!(recorded.errors.contains("1:1: not TOML"), "{}", recorded.errors);
 
     let failed = run(data.path(), &["--strategy", "none"], GOOD);
     assert_eq!(failed.status, Some(1), "{}{}", failed.out, failed.errors);

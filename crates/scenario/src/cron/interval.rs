@@ -67,7 +67,13 @@ fn parse_period_and_offset(text: &str) -> Option<(u32, u32)> {
 
 /// Reads a duration such as `90s`, `1h30m` or `1.5h`. `None` unless it is a whole number of seconds.
 fn parse_seconds(text: &str) -> Option<u32> {
-    let duration = humantime::parse_duration(text.strip_prefix('+').unwrap_or(text)).ok()?;
+    // A day or a month has no fixed length, and `1h 15s` may be an offset without its `+`.
+    let text = text.strip_prefix('+').unwrap_or(text);
+    if text.contains(|c: char| !c.is_ascii_digit() && !".hms".contains(c)) {
+        return None;
+    }
+
+    let duration = humantime::parse_duration(text).ok()?;
     if duration.subsec_nanos() > 0 {
         return None;
     }
@@ -93,7 +99,7 @@ mod tests {
         for text in ["1h30m", "1.5h", "1h29m60s", "0.5h3600000ms", "1h30m0s"] {
             assert_eq!(parse_seconds(text), Some(5400), "{text}");
         }
-        for text in ["1.5s", "500ms", "1h30", "h", "1..5h", "", "99999999999h"] {
+        for text in ["1.5s", "500ms", "1h30", "h", "1..5h", "", "99999999999h", "1d", "1month", "1 5m", "1h 15s"] {
             assert_eq!(parse_seconds(text), None, "{text}");
         }
     }

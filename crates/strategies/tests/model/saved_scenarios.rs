@@ -29,7 +29,7 @@ fn matches_saved_scenario<S: Checkable>(lab: ModelCheck<S>, invariant: fn() -> I
     let content = format!(
         "# A counterexample from the model checker. Violated invariant: {}.\n{}",
         invariant().0,
-        scenario.to_toml()
+        scenario.to_toml_without_version()
     );
     Scenario::parse(&content).expect("the saved scenario is valid");
     if std::env::var_os("KEEP_SCENARIOS").is_some() {

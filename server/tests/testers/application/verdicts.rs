@@ -51,7 +51,7 @@ fn example_runs_at_most_once() {
         ],
     );
     assert_says(&report["advice"].to_string(), &["ran at most once", "under kill-in-job", "would not have changed"]);
-    assert_says(&folder.read("report.xml"), &[r#"tests="17" failures="0" errors="0" skipped="5""#]);
+    assert_says(&folder.read("report.xml"), &[r#"tests="17" skipped="5" failures="0" errors="0""#]);
 }
 
 /// The example's variant stops for good if Redis lacks a key that `setup` has written, and dies on SIGTERM.

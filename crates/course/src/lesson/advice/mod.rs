@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_of_an_earlier_release_keep_their_nightly_tick() {
+    fn answers_without_a_schedule_get_a_nightly_tick() {
         let stored = json!({ "worse": "miss", "store": "redis", "key": "no", "length": "hour", "language": "go" });
         let job: JobProfile = from_value(stored).unwrap();
         assert_eq!(job.recommendation().name(), "redis-lease-go-no-key");

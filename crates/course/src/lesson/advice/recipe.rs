@@ -364,13 +364,13 @@ function redirects() {
     }
 
     #[test]
-    fn the_names_of_earlier_releases_remain() {
+    fn the_documented_names_exist() {
         let names: Vec<String> = RecipeVariant::all().map(RecipeVariant::name).collect();
-        for old in
+        for name in
             ["database-lease-*", "database-lease-*-no-key", "claim-per-tick-*", "redis-lease-*", "redis-lease-*-no-key"]
         {
             for language in ["java", "python", "node", "go"] {
-                assert!(names.contains(&old.replace('*', language)), "{old} in {language}");
+                assert!(names.contains(&name.replace('*', language)), "{name} in {language}");
             }
         }
     }
