@@ -2,6 +2,8 @@
 //! form. While runs are under way, the page asks for their results.
 
 pub mod gallery;
+#[cfg(feature = "ssr")]
+pub mod report;
 
 use domain::application::{ReportSection, Trial};
 use leptos::prelude::*;

@@ -19,6 +19,8 @@ group_of() {
     *:scenarios::every_* | *:matrix::every_cell_* | *:matrix::sample_* | *::thirty_*) echo alone ;;
     # With a period of 4 s, a delay of two seconds changes what these applications pay.
     *:application::verdicts::example_* | *:application::verdicts::retries_* | *:portable::crash_*) echo alone ;;
+    # A thousand items take both cores.
+    *:application::items::*_thousand_*) echo alone ;;
     # `aegis lock test` plays twenty runs at once.
     *:own::lock_test::*_found* | *:own::histories::*_found* | *:own::homework::model_answer_passes) echo alone ;;
     *:compatibility::reports::lock_*) echo alone ;;
@@ -38,6 +40,8 @@ group_of() {
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
     *:timelines::the_rest_*) echo heavy ;;
+    # Each poll of these applications starts psql.
+    *:application::pollers::*) echo heavy ;;
     *) echo light ;;
     esac
 }

@@ -3,11 +3,12 @@
 //!
 //! A `Trial` is one fault that an application is tested under.
 
+pub mod files;
 pub mod recorded;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -21,12 +22,14 @@ use parking_lot::Mutex;
 use scheduler_rules::advice::{self, AppAdvice};
 use scheduler_rules::check;
 use scheduler_rules::history::History;
+use scheduler_rules::requirement::Requirement;
 use scheduler_rules::verdict::AppVerdict;
 use testers::application::{Application, PreparedApplication};
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::files::RunFiles;
 use crate::control::archive::RunArchive;
 
 pub struct AppResultsTable {
@@ -93,23 +96,7 @@ pub fn describe(application: &Application) -> String {
     let name = |store: Store| if store == Store::Other { "a store of its own" } else { store.name() };
     let stores: Vec<&str> = profile.store.iter().map(name).collect();
     let store = if stores.is_empty() { "without a store".to_owned() } else { format!("on {}", stores.join(" and ")) };
-    format!("{replicas} {store}, a tick every {} s", profile.period_s)
-}
-
-/// The name under which `aegis app test` records a run, without its extension.
-pub fn run_name(application: &Application, trial: Trial) -> String {
-    format!("{}--app.{}", trial.name(), ascii_name(application))
-}
-
-/// The file that `aegis app test` writes beside its runs when it begins. Only its time matters.
-pub fn start_marker_file(folder: &Path, application: &Application) -> PathBuf {
-    folder.join(format!("latest-test--app.{}.txt", ascii_name(application)))
-}
-
-/// The name is part of an address, and must differ between applications.
-fn ascii_name(application: &Application) -> String {
-    let ascii = |c: char| if c.is_ascii() { c.to_string() } else { format!("{:x}", u32::from(c)) };
-    application.name.chars().map(ascii).collect()
+    format!("{replicas} {store}, {}", profile.rhythm())
 }
 
 fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
@@ -119,7 +106,7 @@ fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
 
 /// Reads the recorded run of a fault, unless the application had other settings then.
 fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, RecordedResult)> {
-    let stem = run_name(application, trial);
+    let stem = file.file_stem()?.to_str()?.to_owned();
     let json = fs::read(file).ok()?;
     let events = crate::upgrade::exported_run(&json).ok()?.events;
     let history = History::of(events.iter().map(|event| &**event))?;
@@ -218,14 +205,14 @@ impl AppResultsTable {
     /// Takes over what `aegis app test` has recorded since the last call.
     fn read_new_results(&self) {
         let mut file_versions = self.file_versions.lock();
-        let folder = default_folder(&self.lab);
+        let files = RunFiles::list(&default_folder(&self.lab), &self.application);
         for trial in Trial::every().filter(|trial| self.application.not_applicable(*trial).is_none()) {
-            let file = folder.join(format!("{}.json", run_name(&self.application, trial)));
-            let version = time_and_size(&file);
+            let file = files.latest_run(trial);
+            let version = file.and_then(time_and_size);
             if file_versions.insert(trial, version) == Some(version) {
                 continue;
             }
-            let result = read_recorded(&file, &self.application, trial);
+            let result = file.and_then(|file| read_recorded(file, &self.application, trial));
             let mut state = self.state.lock();
             if state.recorded.contains_key(&trial) {
                 state.forget(trial);
@@ -239,7 +226,7 @@ impl AppResultsTable {
                 state.ended_at.insert(trial, modified_at);
             }
         }
-        let began = time_and_size(&start_marker_file(&folder, &self.application)).map(|(time, _)| time);
+        let began = files.latest_start_marker().and_then(time_and_size).map(|(time, _)| time);
         let mut state = self.state.lock();
         state.latest_test_began_at = state.latest_test_began_at.max(began);
     }
@@ -248,9 +235,11 @@ impl AppResultsTable {
     pub fn page(&self) -> ApplicationPage {
         self.read_new_results();
         let state = self.state.lock();
+        let Application { profile, replicas, .. } = &self.application;
+        let requirement = Requirement::new(profile.promise, &[]);
         let row = |trial: Trial| FaultRow {
             trial,
-            section: state.verdicts.get(&trial).map_or(trial.section(), |verdict| verdict.section(trial)),
+            section: requirement.section(trial, state.verdicts.get(&trial)),
             applies: self.application.not_applicable(trial).is_none(),
             is_running: state.running.contains(&trial),
             shown: state.verdicts.get(&trial).map(AppResult::of),
@@ -264,7 +253,10 @@ impl AppResultsTable {
                 || state.run_ids.contains_key(trial)
                 || state.recorded.contains_key(trial)
         };
-        let advice = AppAdvice::of(&state.verdicts, &self.application.profile, self.application.replicas, "");
+        let mut advice = AppAdvice::of(&state.verdicts, profile, *replicas, requirement, "");
+        if state.running.is_empty() && state.verdicts.values().any(AppVerdict::is_measured) {
+            advice.opening.insert(0, requirement.conclusion(&state.verdicts).text);
+        }
         let outdated_notice = state.outdated_notice();
         ApplicationPage {
             name: self.application.name.clone(),

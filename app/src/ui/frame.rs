@@ -6,7 +6,7 @@ use super::PAGES;
 use super::icons::Icon;
 
 /// Icons, hatches and other SVG definitions. Pictures refer to them by id.
-const SYMBOLS: &str = include_str!("../run/page/marks.svg");
+pub(crate) const SYMBOLS: &str = include_str!("../run/page/marks.svg");
 
 /// Renders the top bar and highlights the link whose path is `here`. `frame.js` handles the buttons.
 pub(crate) fn bar(here: &'static str) -> AnyView {

@@ -5,6 +5,9 @@ use crate::application::SCHEDULE;
 use crate::ids::Slot;
 
 pub const MAX_BYTES: usize = 100;
+pub const MAX_PER_TICK: usize = 1000;
+/// How many items the lab adds for a poller at a time: a first one, one in the middle, and a last one.
+pub const ENQUEUED_AT_ONCE: usize = 3;
 
 pub fn is_valid(item: &str) -> bool {
     (1..=MAX_BYTES).contains(&item.len()) && !item.contains(char::is_control)

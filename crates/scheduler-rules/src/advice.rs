@@ -1,4 +1,4 @@
-//! Sums up the verdicts of an application: what held, what to change first, and whether an idempotency key
+//! Sums up the verdicts of an application: what to change first, and whether an idempotency key
 //! would have helped. A change is advised only for a [`FailureCause`] that a log has shown.
 //!
 //! A *trial* is the run of the application under one fault, or the healthy run, which has none.
@@ -11,18 +11,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use domain::application::{Profile, ReportSection, Trial};
 use domain::outcome::TickOutcome;
 
-use crate::verdict::{AppRunResult, AppVerdict, EarlyJobs, FailureCause, FindingKind};
+use crate::requirement::{Requirement, Standing};
+use crate::verdict::{AppRunResult, AppVerdict, EarlyJobs, FailureCause, FindingKind, Workload};
 use crate::wording::{capitalised, join_with_and};
 
-const MISSED_TICK_KINDS: [FindingKind; 3] = [FindingKind::Lost, FindingKind::Skipped, FindingKind::Gap];
-
-pub(crate) const ONE_REPLICA_NOTE: &str = "With one replica, the old and the new process never ran side by side, as with \
+pub const ONE_REPLICA_NOTE: &str = "With one replica, the old and the new process never ran side by side, as with \
      Kubernetes' `Recreate`. An ordinary rollout starts the new pod before it stops the old one, so it needs the test \
      with `--replicas 2`.";
 
-pub(crate) const SHARED_HOST_NOTE: &str = "The replicas of this test share a host name and differ in their process ids, whereas \
-     pods usually differ in their host names and share a process id. An owner's name that is made from either can work \
-     here and fail there, or the other way round.";
+const UNKNOWN_ITEMS_NOTE: &str = "The items differ from tick to tick. To have missing ones noticed, give them the same \
+     names at each tick, such as their positions. If the job drains a table or a queue, use `enqueue`.";
 
 const TICK_BY_ARRIVAL_NOTE: &str = "The job sends neither `slot` nor `key` in its URL, so the time of each call decided its \
      tick. A correct retry in a later period then looks like one lost tick and one that was paid twice.";
@@ -32,13 +30,12 @@ const LONG_JOB_NOTE: &str = "As long as a long job holds its lock, the replicas 
 
 const UNCHECKED_SETUP_NOTE: &str = "The run without a fault was inconclusive, so the period and the keys were not checked. These results may be wrong.";
 
-const TRY_THOROUGH_NOTE: &str = "No single request to the store was made to fail or stall, although one such error stops some \
-    schedulers for good. `--thorough` adds that, as request-fails and request-stalls.";
+const TRY_THOROUGH_NOTE: &str = "No single request to the store was made to fail or stall. `--thorough` adds that.";
 
 /// What all runs come to. It is empty if nothing was measured.
 #[derive(Debug, Default)]
 pub struct AppAdvice {
-    /// What a report begins with: what held, the most important finding, and what to change.
+    /// What follows the [conclusion](crate::requirement::Conclusion): the most important finding, and what to change.
     pub opening: Vec<String>,
     /// What the results guarantee, and what they leave open.
     pub notes: Vec<String>,
@@ -46,36 +43,36 @@ pub struct AppAdvice {
 
 impl AppAdvice {
     /// Links begin with `lab_url`, which is empty on the lab's own pages.
-    pub fn of(verdicts: &BTreeMap<Trial, AppVerdict>, profile: &Profile, replicas: usize, lab_url: &str) -> AppAdvice {
+    pub fn of(
+        verdicts: &BTreeMap<Trial, AppVerdict>,
+        profile: &Profile,
+        replicas: usize,
+        requirement: Requirement,
+        lab_url: &str,
+    ) -> AppAdvice {
         let measured = MeasuredVerdicts(verdicts.iter().filter(|(_, verdict)| verdict.is_measured()).collect());
         if measured.0.is_empty() {
             return AppAdvice::default();
         }
-        let mut opening = vec![measured.pass_count_sentence()];
+        let mut opening = Vec::new();
         if replicas == 1 {
             opening.push(ONE_REPLICA_NOTE.to_owned());
         }
-        opening.extend(measured.findings(lab_url));
+        opening.extend(verdicts.values().find_map(|verdict| verdict.owner_is_process_id.clone()));
+        opening.extend(measured.findings(requirement, lab_url));
         if !measured.0.values().any(|verdict| verdict.first_cause.is_some_and(FailureCause::is_wrong_release)) {
             opening.extend(verdicts.values().find_map(|verdict| verdict.wrong_release.clone()));
         }
-        opening.extend(measured.lasting_harm());
         let early = verdicts.values().filter_map(|verdict| verdict.early).reduce(EarlyJobs::merge);
         opening.extend(early.map(|early| early.to_string()));
         if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(FindingKind::Inconclusive)) {
             opening.push(UNCHECKED_SETUP_NOTE.to_owned());
-        } else if verdicts.values().any(|verdict| verdict.has(FindingKind::Inconclusive)) {
-            opening.push(format!(
-                "Some faults have no result. They are listed under \"{}\".",
-                ReportSection::NotTried.title()
-            ));
         }
-        let mut notes = notes(verdicts, &measured);
+        let mut notes = notes(verdicts, &measured, requirement);
         if !profile.store.lab_managed().is_empty() && !Trial::THOROUGH.iter().any(|trial| verdicts.contains_key(trial))
         {
             notes.push(TRY_THOROUGH_NOTE.to_owned());
         }
-        notes.extend((replicas > 1).then(|| SHARED_HOST_NOTE.to_owned()));
         AppAdvice { opening, notes }
     }
 
@@ -84,32 +81,34 @@ impl AppAdvice {
     }
 }
 
-fn notes(verdicts: &BTreeMap<Trial, AppVerdict>, measured: &MeasuredVerdicts) -> Vec<String> {
+fn notes(verdicts: &BTreeMap<Trial, AppVerdict>, measured: &MeasuredVerdicts, requirement: Requirement) -> Vec<String> {
     if measured.0.values().any(|verdict| verdict.causes.contains(&FailureCause::NeverGranted)) {
         return Vec::new();
     }
-    let mut sentences = Vec::from_iter(measured.guarantee());
-    sentences.extend(measured.trade_off());
+
+    let mut sentences = Vec::new();
+    // With a promise, the conclusion has said what holds.
+    if !matches!(requirement, Requirement::Promise(_)) {
+        sentences.extend(measured.guarantee());
+        sentences.extend(measured.trade_off());
+    }
+    if measured.has_unknown_items() {
+        sentences.push(UNKNOWN_ITEMS_NOTE.to_owned());
+    }
     if verdicts.get(&Trial::LongJob).is_some_and(|long| long.causes.contains(&FailureCause::NotMadeUp)) {
         sentences.push(LONG_JOB_NOTE.to_owned());
     }
-    let never_back = measured.fault_names_where(|verdict| !verdict.never_back.is_empty());
-    sentences.extend(never_back.map(|names| format!("A replica never came back under {names}.")));
     sentences.extend(measured.idempotency_key_note());
     let may_be_retry = |verdict: &AppVerdict| {
-        verdict.has(FindingKind::Twice) && MISSED_TICK_KINDS.iter().any(|kind| verdict.has(*kind))
+        verdict.has(FindingKind::Twice) && FindingKind::MISSES.iter().any(|kind| verdict.has(*kind))
     };
     if measured.0.values().any(|verdict| verdict.is_by_arrival && may_be_retry(verdict)) {
         sentences.push(TICK_BY_ARRIVAL_NOTE.to_owned());
     }
-    let partly_tried_faults = measured.fault_names_where(|verdict| verdict.untried > 0);
-    sentences.extend(partly_tried_faults.map(|names| format!("Some strikes of {names} were left out.")));
-    let lacks_result = |trial: &Trial| match verdicts.get(trial) {
-        Some(verdict) => verdict.has(FindingKind::Inconclusive),
-        // The healthy run always takes place, and is left out only if it went well.
-        None => *trial != Trial::Healthy && Trial::ALL.contains(trial),
-    };
-    let faults_without_result = join_with_and(Trial::every().filter(lacks_result).map(|trial| trial.name()));
+
+    // The healthy run always takes place, and is left out only if it went well.
+    let unselected = Trial::ALL.into_iter().filter(|trial| *trial != Trial::Healthy && !verdicts.contains_key(trial));
+    let faults_without_result = join_with_and(unselected.map(|trial| trial.name()));
     if !faults_without_result.is_empty() {
         sentences.push(format!("This says nothing about {faults_without_result}."));
     }
@@ -184,15 +183,8 @@ impl MeasuredVerdicts<'_> {
         Some(join_with_and(found.map(|(trial, _)| trial.name()))).filter(|names| !names.is_empty())
     }
 
-    fn lasting_harm(&self) -> Vec<String> {
-        let mut sentences = Vec::new();
-        if let Some(names) = self.fault_names_with(&[FindingKind::Stopped]) {
-            sentences.push(format!("The schedule stopped under {names}, and the job did not run again."));
-        }
-        if let Some(names) = self.fault_names_where(|verdict| verdict.causes.contains(&FailureCause::EndlessRepeats)) {
-            sentences.push(format!("Under {names}, the repeats never ended, although the fault was over."));
-        }
-        sentences
+    fn has_unknown_items(&self) -> bool {
+        self.0.values().any(|verdict| verdict.has_unknown_items)
     }
 
     /// When the job repeated, as in "under pause and cut".
@@ -205,7 +197,11 @@ impl MeasuredVerdicts<'_> {
     fn guarantee(&self) -> Option<String> {
         let has_stopped = self.fault_names_with(&[FindingKind::Stopped]).is_some();
         let has_baseline_harm = self.0.values().flat_map(|verdict| &verdict.ticks).any(|tick| tick.payments.len() != 1);
-        Some(match (self.when_repeated(), self.fault_names_with(&MISSED_TICK_KINDS)) {
+        let has_items = self.0.values().any(|verdict| verdict.workload != Workload::Ticks);
+        let (unit, a_unit) = if has_items { ("item", "an item") } else { ("tick", "a tick") };
+        Some(match (self.when_repeated(), self.fault_names_with(&FindingKind::MISSES)) {
+            (_, None) if self.has_unknown_items() => return None,
+            (None, None) if self.0.values().any(|verdict| verdict.owner_is_process_id.is_some()) => return None,
             (None, None)
                 if has_stopped || self.0.values().any(|verdict| verdict.is_under_load && !verdict.is_good()) =>
             {
@@ -216,19 +212,19 @@ impl MeasuredVerdicts<'_> {
             }
             (None, None) => match self.fault_names_with(&[FindingKind::Overlap]) {
                 Some(names) => {
-                    format!("In these runs, every tick was paid exactly once, but jobs overlapped under {names}.")
+                    format!("In these runs, every {unit} was paid exactly once, but jobs overlapped under {names}.")
                 }
-                None => "In these runs, every tick was paid exactly once.".to_owned(),
+                None => format!("In these runs, every {unit} was paid exactly once."),
             },
             (Some(twice), None) if has_stopped => format!("The job also repeated {twice}."),
             (Some(twice), None) => {
-                format!("In these runs, the job ran at least once: no tick went missing, but it repeated {twice}.")
+                format!("In these runs, the job ran at least once: no {unit} went missing, but it repeated {twice}.")
             }
             (None, Some(missing)) => format!(
-                "In these runs, the job ran at most once: no tick was paid twice, but it missed a tick under {missing}."
+                "In these runs, the job ran at most once: no {unit} was paid twice, but it missed {a_unit} under {missing}."
             ),
             (Some(twice), Some(missing)) => format!(
-                "The job can both repeat and miss a tick: it repeated {twice}, and missed a tick under {missing}."
+                "The job can both repeat and miss {a_unit}: it repeated {twice}, and missed {a_unit} under {missing}."
             ),
         })
     }
@@ -257,23 +253,24 @@ impl MeasuredVerdicts<'_> {
         )
     }
 
-    fn pass_count_sentence(&self) -> String {
-        let passed = self.0.values().filter(|verdict| verdict.is_good()).count();
-        match (self.fault_names_where(AppVerdict::is_good), self.0.len()) {
-            (None, 1) => "The job did not pass.".to_owned(),
-            (None, _) => "None of these runs passed.".to_owned(),
-            (Some(name), 1) => format!("The job passed under {name}."),
-            (Some(names), all) => format!("The job passed {passed} of {all} runs: {names}."),
-        }
-    }
-
     /// The most important finding and its change. One change for each other cause of everyday or lasting harm follows.
-    fn findings(&self, lab_url: &str) -> Vec<String> {
+    fn findings(&self, requirement: Requirement, lab_url: &str) -> Vec<String> {
         let mut failed: Vec<(Trial, &AppVerdict)> = self.0.iter().map(|(trial, verdict)| (**trial, *verdict)).collect();
         failed.retain(|(_, verdict)| !verdict.is_good());
+        // Harm that a promise allows needs no change, and neither does harm that is set apart.
+        if matches!(requirement, Requirement::Promise(_)) {
+            failed.retain(|(trial, verdict)| requirement.standing(*trial, verdict) == Standing::Failed);
+        }
         failed.sort_by_key(|(trial, verdict)| {
             let outcome = verdict.kinds.first().and_then(|kind| kind.outcome());
-            (FixPriority::of(*trial, verdict), Reverse(outcome), verdict.first_cause.is_none(), verdict.first_cause)
+            let counts = requirement.standing(*trial, verdict) == Standing::Failed;
+            (
+                !counts,
+                FixPriority::of(*trial, verdict),
+                Reverse(outcome),
+                verdict.first_cause.is_none(),
+                verdict.first_cause,
+            )
         });
         let Some(&(trial, first)) = failed.first() else { return Vec::new() };
         // The first cause may be that of an overlap beside worse harm.

@@ -1,13 +1,14 @@
 //! Finds what is wrong with an application's set-up. A set-up with such a flaw would get a verdict that means nothing.
 //! Where a bug of the scheduler would look the same, the message names both explanations.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use domain::application::{AppProblem, Profile, Store, StoreSet, TickNaming, Trial};
 use domain::event::EndReason;
 
 use crate::history::{ClaimReply, History, JobExecution, StoreRequest};
+use crate::items::TickItems;
 use crate::wording::{join_with_and, quoted, seconds};
 use crate::{load, verdict};
 
@@ -29,6 +30,11 @@ pub fn flaw(history: &History) -> Option<String> {
     if history.lab_problem.is_some() || matches!(history.ended, None | Some(EndReason::Interrupted)) {
         return None;
     }
+    if let Some(failure) = history.problem_text(AppProblem::EnqueueFailed)
+        && (history.enqueued.is_empty() || history.trial == Trial::Healthy)
+    {
+        return Some(failure);
+    }
     if always_refused(history).is_some() {
         return None;
     }
@@ -36,21 +42,30 @@ pub fn flaw(history: &History) -> Option<String> {
     if let Some(flaw) = wrong_time_zone_flaw(history) {
         return Some(flaw);
     }
-    let problem_text =
-        |kind| history.app_problems.iter().find(|(app_problem, _)| *app_problem == kind).map(|(_, text)| text.clone());
     if history.trial != Trial::Healthy {
         return None;
     }
+    if history.profile.is_poller {
+        return history.problem_text(AppProblem::KeyReused);
+    }
     let period_flaw = wrong_period_flaw(history, judging_began_ms).filter(|_| period_under_load(history).is_none());
-    problem_text(AppProblem::KeyReused)
+    history
+        .problem_text(AppProblem::KeyReused)
         .or_else(|| constant_key_flaw(history))
         .or_else(|| always_early_flaw(history))
         .or(period_flaw)
 }
 
-/// The requests of a healthy run in which no job began, if a replica asked for a lock once in each period and the store
-/// refused every time. That is a finding, and no flaw: the timer works, and has the right period.
-pub(crate) fn always_refused(history: &History) -> Option<Vec<&StoreRequest>> {
+/// The requests for a lock that kept a job from ever running.
+pub(crate) struct Refusals<'a> {
+    pub refused: Vec<&'a StoreRequest>,
+    /// The last renewal of a process that kept the lock all the time.
+    pub holder: Option<&'a StoreRequest>,
+}
+
+/// The refusals of a healthy run in which no job began, if a timer asked for a lock once in each period and never got it,
+/// or if one process kept the lock from all others. That is a finding, and no flaw.
+pub(crate) fn always_refused(history: &History) -> Option<Refusals<'_>> {
     let is_over = matches!(history.ended, Some(EndReason::Done | EndReason::Inconclusive)) && !history.is_spoiled();
     if history.trial != Trial::Healthy || !is_over || !history.jobs().is_empty() {
         return None;
@@ -58,9 +73,28 @@ pub(crate) fn always_refused(history: &History) -> Option<Vec<&StoreRequest>> {
     let is_refused = |request: &&StoreRequest| request.claim_reply() == Some(ClaimReply::Refused);
     let last = history.requests.iter().rfind(is_refused)?;
     let pattern = last.pattern();
-    let similar_requests: Vec<&StoreRequest> =
-        history.requests.iter().filter(|request| request.reply.is_some() && request.pattern() == pattern).collect();
-    (comes_every_period(history, last) && similar_requests.iter().all(is_refused)).then_some(similar_requests)
+    let answered = history.requests.iter().filter(|request| request.reply.is_some() && !request.has_failed());
+    let (refused, granted): (Vec<_>, Vec<_>) =
+        answered.filter(|request| request.pattern() == pattern).partition(is_refused);
+
+    let is_finding = if granted.is_empty() {
+        // A poller's claim that finds no row looks like a refusal.
+        comes_every_period(history, last) && !history.profile.is_poller
+    } else {
+        is_kept_by_one_process(history, &granted) && refused.len() > 2
+    };
+    is_finding.then(|| Refusals { holder: granted.last().copied(), refused })
+}
+
+/// Whether these grants are renewals until the end of the run. Claims of single ticks come once in a period, and differ.
+fn is_kept_by_one_process(history: &History, granted: &[&StoreRequest]) -> bool {
+    let [first, _, .., last] = granted else { return false };
+    let period_ms = history.profile.period_ms();
+
+    let is_frequent = granted.windows(2).all(|pair| pair[1].at_ms - pair[0].at_ms < period_ms * 3 / 4);
+    let are_renewals = is_frequent || granted.iter().all(|grant| grant.text == first.text);
+    let has_one_holder = granted.iter().all(|grant| grant.replica == first.replica);
+    are_renewals && has_one_holder && history.now_ms - last.at_ms < 2 * period_ms
 }
 
 /// A request for a lock in a period without a job, which the store refused although it had granted an earlier one.
@@ -91,7 +125,8 @@ fn comes_every_period(history: &History, request: &StoreRequest) -> bool {
 
 /// Says so if the job did not keep its period in the healthy run, but the load may be to blame.
 pub(crate) fn period_under_load(history: &History) -> Option<String> {
-    let judging_began_ms = history.judging_began_ms().filter(|_| history.trial == Trial::Healthy)?;
+    let judging_began_ms =
+        history.judging_began_ms().filter(|_| history.trial == Trial::Healthy && !history.profile.is_poller)?;
     let load = load::starvation(history, judging_began_ms, history.now_ms)?;
     wrong_period_flaw(history, judging_began_ms).map(|_| format!("The job did not keep to `period_s`. {load}"))
 }
@@ -106,6 +141,10 @@ pub fn passed(history: &History) -> Vec<String> {
     if !used.is_empty() && !history.bypasses_links() {
         lines.push(format!("It reaches {} through the lab's links.", store_names(used)));
     }
+    if profile.is_poller {
+        lines.push("It pays the items that `enqueue` adds.".to_owned());
+        return lines;
+    }
     if history.ended == Some(EndReason::Done) && flaw(history).is_none() {
         lines.push(format!("The job runs every {}.", seconds(profile.period_ms())));
     }
@@ -113,6 +152,10 @@ pub fn passed(history: &History) -> Vec<String> {
         TickNaming::Slot { .. } => lines.push("The job names its tick with `slot`.".to_owned()),
         TickNaming::Key => lines.push("The job names its tick with `key`.".to_owned()),
         TickNaming::Arrival => {}
+    }
+    let due_count = TickItems::of(history).due.len();
+    if due_count > 1 && history.due_items.is_empty() {
+        lines.push(format!("Every tick pays the same {due_count} items, so they are expected under the faults too."));
     }
     lines
 }
@@ -237,6 +280,13 @@ fn explain_never_runs(history: &History) -> String {
              once it has started.",
             join_with_and(down)
         ),
+        _ if jobs.is_empty() && history.profile.is_poller => format!(
+            "The application starts, and `enqueue` has added items, but none was sent to the bank.{} Either the job \
+             does not find them, or it is not set to request $AEGIS_JOB_URL/run?item=ID for each. If it polls less \
+             often than every {}, write its interval as `period_s`.",
+            last_activity_sentences(history),
+            seconds(history.profile.period_ms() / 2)
+        ),
         _ if jobs.is_empty() => format!(
             "The application starts, but never calls the job.{} Either its scheduler does not run the job, for example \
              because it never gets its lock or misreads the answer, or the job is not set to request \
@@ -257,6 +307,12 @@ fn explain_never_runs(history: &History) -> String {
             "The job runs, but {} showed no sign of life. Let each replica call $AEGIS_JOB_URL/ready once it has \
              started.",
             join_with_and(down)
+        ),
+        _ if history.profile.is_poller => format!(
+            "The job has paid items, but then none within {} of `enqueue`. Either it has stopped, or it polls less often \
+             than `period_s` says.{}",
+            seconds(history.profile.period_ms()),
+            last_activity_sentences(history)
         ),
         _ if !jobs.iter().any(|job| history.is_on_time(job)) => {
             "The job's `slot` is always more than a period in the past. Either the scheduler is that far behind, or the \
@@ -343,13 +399,16 @@ fn wrong_period_flaw(history: &History, judging_began_ms: i64) -> Option<String>
         return None;
     }
     let mut jobs = history.jobs();
-    let items: BTreeSet<_> = jobs.iter().map(|job| job.item).collect();
-    let jobs_of_item = |item| jobs.iter().filter(|job| job.item == item).cloned().collect::<Vec<_>>();
-    let mut series: Vec<Vec<JobExecution>> = items.iter().copied().map(jobs_of_item).collect();
+    let mut jobs_by_item: BTreeMap<Option<&str>, Vec<JobExecution>> = BTreeMap::new();
+    for job in &jobs {
+        jobs_by_item.entry(job.item).or_default().push(job.clone());
+    }
+    let item_count = jobs_by_item.len();
+    let mut series: Vec<Vec<JobExecution>> = jobs_by_item.into_values().collect();
     if series.len() > 1 {
         series.retain(|jobs| jobs.len() > 1);
         // If no item comes again, as with invoice numbers, the first job of each tick stands for that tick.
-        if series.len() < items.len() {
+        if series.len() < item_count {
             jobs.dedup_by_key(|job| job.tick_ms);
             series.push(jobs);
         }
@@ -403,7 +462,8 @@ fn wrong_period_in_series(history: &History, all_jobs: &[JobExecution], judging_
         } else {
             "Either one of them is set wrongly, or the scheduler leaves out ticks."
         };
-        return Some(format!("The job runs about every {real}, but `period_s` is {declared}. {remedy}"));
+        let for_pollers = if history.names_items() { " If it drains a table or a queue, use `enqueue`." } else { "" };
+        return Some(format!("The job runs about every {real}, but `period_s` is {declared}. {remedy}{for_pollers}"));
     }
     let drifts =
         profile.is_aligned && all_intervals_ms.len() > 1 && shortest_ms > period_ms + profile.work_ms() * 3 / 4;

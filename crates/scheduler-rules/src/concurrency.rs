@@ -32,6 +32,8 @@ pub struct ResourceNeeds {
     pub replicas: usize,
     /// The CPU time of one replica's start.
     pub cpu_ms: i64,
+    /// The share of the CPU that the replicas use while they work through items. 0 if they name none.
+    pub work_share: u32,
     /// The memory of all replicas, and of the application's own store.
     pub bytes: u64,
     /// Whether the replicas use something outside the lab, in which runs would take each other's locks.
@@ -69,10 +71,15 @@ impl Concurrency {
             machine.free_bytes.map_or(usize::MAX, |free| 1 + (free / 2 / (needs.bytes + STORES_MEMORY_BYTES)) as usize);
         let max_runs_by_cpu =
             if needs.cpu_ms > HEAVY_START_CPU_MS { machine.cores * HEAVY_RUNS_PER_CORE } else { usize::MAX };
+        // The stores and the lab need about as much again, and all runs have their ticks at the same moment.
+        let max_runs_by_work = match needs.work_share {
+            0 => usize::MAX,
+            share => (machine.cores * CORE as usize * 2 / 5 / share as usize).max(1),
+        };
         let (jobs, limit) = match chosen_jobs {
             Some(jobs) => (jobs.get(), ConcurrencyLimit::Chosen),
             None if needs.shares_state => (1, ConcurrencyLimit::SharedState),
-            None => (max_runs_by_memory.min(max_runs_by_cpu), ConcurrencyLimit::Machine),
+            None => (max_runs_by_memory.min(max_runs_by_cpu).min(max_runs_by_work), ConcurrencyLimit::Machine),
         };
         Concurrency { needs, jobs, limit, cores: machine.cores }
     }
@@ -185,6 +192,7 @@ mod tests {
             start: MeasuredStart { took_ms, signal: UpSignal::Ready },
             replicas: 2,
             cpu_ms,
+            work_share: 0,
             bytes: megabytes << 20,
             shares_state: false,
         }
@@ -217,6 +225,8 @@ mod tests {
     fn memory_and_shared_state_limit_the_runs_unless_the_user_chooses() {
         assert_eq!(Concurrency::new(needs(1000, 500, 3000), MACHINE, None).jobs, 3);
         assert_eq!(Concurrency::new(needs(1000, 500, 30_000), MACHINE, None).jobs, 1);
+        let busy = ResourceNeeds { work_share: CORE / 5, ..needs(1000, 50, 20) };
+        assert_eq!(Concurrency::new(busy, MACHINE, None).jobs, 4);
         let shared = ResourceNeeds { shares_state: true, ..needs(1000, 50, 20) };
         assert_eq!(Concurrency::new(shared, MACHINE, None).forecast(RUNS.into()).ms, 12 * 101_000);
         assert_eq!(Concurrency::new(shared, MACHINE, NonZeroUsize::new(4)).jobs, 4);

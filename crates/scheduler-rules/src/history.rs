@@ -8,6 +8,7 @@ mod disturbances;
 mod job;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeBounds;
 
 use domain::application::{AppProblem, Note, Profile, Strike, TargetStatus, TickNaming, Trial, UntriedReason, Witness};
 use domain::event::{EffectAnswer, EndReason, Event, Kind, LoggedWhy, ProcessName, ProcessState, Source, Why};
@@ -37,10 +38,19 @@ pub struct History {
     start_wall_ms: i64,
     pub(crate) judge: Judge,
     attempts: BTreeMap<AttemptId, TrackedAttempt>,
+    /// The attempts by their tick, so that the engine's questions about recent ticks cost no more in a long run.
+    attempts_by_tick: BTreeMap<i64, Vec<AttemptId>>,
+    /// The attempts that have begun, and have neither ended nor lost their process.
+    running: BTreeSet<AttemptId>,
     /// Each process that a replica has had, by name and incarnation.
     processes: BTreeMap<(String, u32), ProcessTimes>,
-    /// The items that `aegis.toml` lists as due at every tick.
-    pub(crate) due_items: Vec<String>,
+    /// The items that are due at every tick, because `aegis.toml` lists them or the healthy run has always paid them.
+    pub due_items: Vec<String>,
+    /// The items that the lab has added for a poller, by the tick that stands for that time.
+    pub(crate) enqueued: BTreeMap<i64, Vec<String>>,
+    names_items: bool,
+    /// How many payments stand, by tick and schedule.
+    payment_counts: BTreeMap<i64, BTreeMap<String, usize>>,
     /// The payments that stand, in order of time.
     pub(crate) payments: Vec<PaymentRecord>,
     pub(crate) refusals: Vec<PaymentRecord>,
@@ -143,8 +153,13 @@ impl History {
             start_wall_ms: *wall_ms,
             judge: Judge::default(),
             attempts: BTreeMap::new(),
+            attempts_by_tick: BTreeMap::new(),
+            running: BTreeSet::new(),
             processes: BTreeMap::new(),
             due_items: due_items.map(str::to_owned).collect(),
+            enqueued: BTreeMap::new(),
+            names_items: false,
+            payment_counts: BTreeMap::new(),
             payments: Vec::new(),
             refusals: Vec::new(),
             requests: Vec::new(),
@@ -176,6 +191,7 @@ impl History {
         let at_ms = self.wall_ms(event.at_us);
         self.now_ms = self.now_ms.max(at_ms);
         self.judge.push(event);
+        self.index(event);
         match (&event.kind, &event.source) {
             (Kind::Application { note }, _) => self.push_note(note, event.at_us),
             (Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. }, _) => {
@@ -204,6 +220,7 @@ impl History {
                 let tracked = self.attempts.entry(attempt.clone()).or_default();
                 if *answer == EffectAnswer::Accepted {
                     tracked.paid_ms.push(at_ms);
+                    *self.payment_count_mut(slot) += 1;
                     self.payments.push(record);
                 } else {
                     tracked.is_refused = true;
@@ -223,6 +240,31 @@ impl History {
                 }
             }
         }
+    }
+
+    fn index(&mut self, event: &Event) {
+        match &event.kind {
+            Kind::SlotDue { attempt, slot, .. } => {
+                self.names_items |= item::of_slot(slot).is_some();
+                self.attempts_by_tick.entry(slot.fire_ms).or_default().push(attempt.clone());
+            }
+            Kind::EffectSettled { slot, .. } => self.names_items |= item::of_slot(slot).is_some(),
+            Kind::SlotFired { slot, .. } if self.profile.is_poller => {
+                if let Some(name) = item::of_slot(slot) {
+                    self.enqueued.entry(slot.fire_ms).or_default().push(name.to_owned());
+                }
+            }
+            Kind::Entered { attempt, .. } => _ = self.running.insert(attempt.clone()),
+            Kind::Left { attempt, .. } => _ = self.running.remove(attempt),
+            Kind::Process { process: ProcessName::Replica(name), incarnation, state: ProcessState::Gone, .. } => {
+                self.running.retain(|id| (&id.replica, id.incarnation) != (name, *incarnation));
+            }
+            _ => {}
+        }
+    }
+
+    fn payment_count_mut(&mut self, slot: &Slot) -> &mut usize {
+        self.payment_counts.entry(slot.fire_ms).or_default().entry(slot.schedule.clone()).or_default()
     }
 
     fn push_note(&mut self, note: &Note, at_us: u64) {
@@ -282,6 +324,7 @@ impl History {
                     self.payments.iter().rposition(|payment| payment.attempt == *attempt && payment.slot == *slot)
                 {
                     self.payments.remove(index);
+                    *self.payment_count_mut(slot) -= 1;
                     self.attempts.entry(attempt.clone()).or_default().paid_ms.pop();
                 }
             }
@@ -304,7 +347,14 @@ impl History {
 
     /// All executions of the job, in the order in which they began.
     pub fn jobs(&self) -> Vec<JobExecution<'_>> {
-        let jobs = self.attempts.iter().filter_map(|(id, tracked)| {
+        self.jobs_of_ticks(..)
+    }
+
+    /// Like [`History::jobs`], for the ticks with these times.
+    pub fn jobs_of_ticks(&self, ticks_ms: impl RangeBounds<i64>) -> Vec<JobExecution<'_>> {
+        let ids = self.attempts_by_tick.range(ticks_ms).flat_map(|(_, ids)| ids);
+        let jobs = ids.filter_map(|id| {
+            let tracked = self.attempts.get(id)?;
             let entered = tracked.attempt.entered?;
             let (naming, has_idempotency_key) = tracked.called?;
             let gone_ms = self.processes.get(&(id.replica.clone(), id.incarnation)).and_then(|times| times.gone_ms);
@@ -329,6 +379,24 @@ impl History {
         let mut jobs: Vec<JobExecution> = jobs.collect();
         jobs.sort_by_key(|job| job.seq);
         jobs
+    }
+
+    pub fn newest_tick_ms(&self) -> Option<i64> {
+        self.attempts_by_tick.keys().next_back().copied()
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    /// Whether a job or a payment has named an item.
+    pub fn names_items(&self) -> bool {
+        self.names_items
+    }
+
+    pub fn is_paid(&self, slot: &Slot) -> bool {
+        let count = self.payment_counts.get(&slot.fire_ms).and_then(|counts| counts.get(&slot.schedule));
+        count.is_some_and(|count| *count > 0)
     }
 
     /// The newest process of each replica that has been started.
@@ -360,7 +428,7 @@ impl History {
         self.processes.values().filter_map(|times| times.ready_ms).filter(|ms| *ms > since_ms).min()
     }
 
-    pub(crate) fn replicas(&self) -> usize {
+    pub fn replicas(&self) -> usize {
         self.current_processes().len()
     }
 
@@ -371,11 +439,9 @@ impl History {
             return 0;
         }
         let (Some(first), Some(last)) = (self.strikes.first(), self.strikes.last()) else { return 0 };
-        let mut paid = BTreeSet::new();
-        let mut is_repeated: BTreeMap<i64, bool> = BTreeMap::new();
-        for payment in &self.payments {
-            *is_repeated.entry(payment.slot.fire_ms).or_default() |= !paid.insert(&payment.slot);
-        }
+        let counts = self.payment_counts.iter();
+        let is_repeated: BTreeMap<i64, bool> =
+            counts.map(|(tick_ms, counts)| (*tick_ms, counts.values().any(|count| *count > 1))).collect();
         if is_repeated.range(..first.since_ms()).any(|(_, is_repeated)| *is_repeated) {
             return 0;
         }
@@ -395,6 +461,11 @@ impl History {
         is_late && jobs.iter().all(|job| Some(job.tick_ms) > started_ms)
     }
 
+    /// What the log says about the first problem of this kind.
+    pub(crate) fn problem_text(&self, kind: AppProblem) -> Option<String> {
+        self.app_problems.iter().find(|(app_problem, _)| *app_problem == kind).map(|(_, text)| text.clone())
+    }
+
     pub fn has_reused_a_key(&self) -> bool {
         self.app_problems.iter().any(|(app_problem, _)| *app_problem == AppProblem::KeyReused)
     }
@@ -405,9 +476,21 @@ impl History {
 
     /// Whether the last payment was so long ago that the schedule has stopped.
     pub fn has_stopped(&self, now_ms: i64) -> bool {
-        self.payments
-            .last()
-            .is_some_and(|last| now_ms - last.at_ms > SILENT_PERIODS_UNTIL_STOPPED * self.profile.period_ms())
+        let Some(last) = self.payments.last() else { return false };
+
+        // A poller that gets no items has nothing to pay.
+        let has_work = !self.profile.is_poller || self.gets_items(now_ms);
+        has_work && now_ms - last.at_ms > SILENT_PERIODS_UNTIL_STOPPED * self.profile.period_ms()
+    }
+
+    pub fn has_enqueued(&self, tick_ms: i64) -> bool {
+        self.enqueued.contains_key(&tick_ms)
+    }
+
+    /// Whether the lab has lately added an item that a poller has had the time to pay.
+    pub(crate) fn gets_items(&self, now_ms: i64) -> bool {
+        let period_ms = self.profile.period_ms();
+        self.enqueued.range(now_ms - SILENT_PERIODS_UNTIL_STOPPED * period_ms..now_ms - period_ms).next().is_some()
     }
 
     /// Whether going on is pointless, because the run can no longer be judged.
@@ -415,6 +498,7 @@ impl History {
         self.lab_problem.is_some()
             || self.app_problems.iter().any(|(app_problem, _)| app_problem.invalidates_run())
             || self.keeps_exiting()
+            || (self.enqueued.is_empty() && self.problem_text(AppProblem::EnqueueFailed).is_some())
     }
 
     /// Whether the application has exited again and again before judging began.
@@ -437,9 +521,10 @@ impl History {
     /// Returns the tick of a job that has begun after `since_ms` and is complete, once no other job runs that tick.
     pub fn completed_since(&self, since_ms: i64) -> Option<i64> {
         let jobs = self.jobs();
-        let is_over = |tick: i64| jobs.iter().all(|job| job.tick_ms != tick || job.ended_ms.is_some());
+        let running_ticks: BTreeSet<i64> =
+            jobs.iter().filter(|job| job.ended_ms.is_none()).map(|job| job.tick_ms).collect();
         let is_new = |job: &&JobExecution| job.is_complete && job.began_ms >= since_ms && self.is_on_time(job);
-        jobs.iter().filter(is_new).map(|job| job.tick_ms).find(|tick| is_over(*tick))
+        jobs.iter().filter(is_new).map(|job| job.tick_ms).find(|tick| !running_ticks.contains(tick))
     }
 
     /// Whether the jobs since `since_ms` have shortened a backlog by a period or more. A schedule that `setup` has stored
@@ -464,19 +549,24 @@ impl History {
     pub fn has_recovered(&self, now_ms: i64) -> bool {
         let ticks = self.ticks_to_see();
         let Some(healed_ms) = self.healed_ms else { return false };
-        let jobs = self.jobs();
+        if !self.is_idle() || !self.down().is_empty() {
+            return false;
+        }
+
+        let period_ms = self.profile.period_ms();
+        let jobs = self.jobs_of_ticks(now_ms - (ticks + 1) * period_ms..);
         let is_new = |job: &&JobExecution| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
         let mut recovered_ticks: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick_ms).collect();
         // Judging may have begun between two items of a tick.
         for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.judging_began_ms()) {
             recovered_ticks.remove(&job.tick_ms);
         }
-        let period_ms = self.profile.period_ms();
         let is_steady = if self.profile.is_aligned {
             let latest = ticks::latest(&self.profile, now_ms);
             (0..ticks)
                 .map(|back| latest - back * period_ms)
                 .all(|tick| recovered_ticks.contains(&tick) && self.has_due_items(tick))
+                && !self.may_have_further_items(latest)
         } else {
             // Each item has ticks of its own, so those that lie close together count as one. The first jobs of two
             // replicas are half a period apart, so a limit of half a period would leave it to chance how they count.
@@ -484,14 +574,21 @@ impl History {
             recent.dedup_by(|later, earlier| **later - **earlier < period_ms * 3 / 4);
             recent.len() as i64 >= ticks
         };
-        is_steady
-            && self.repeats_in_a_row() == 0
-            && self.down().is_empty()
-            && jobs.iter().all(|job| job.ended_ms.is_some())
+        is_steady && self.repeats_in_a_row() == 0
     }
 
-    fn has_due_items(&self, tick: i64) -> bool {
-        let paid = || self.payments.iter().filter(|payment| payment.slot.fire_ms == tick);
-        self.due_items.iter().all(|due| paid().any(|payment| item::of_slot(&payment.slot) == Some(due)))
+    /// Whether each item that is due at this tick has been paid. Without alignment, each item has ticks of its own, so
+    /// this cannot tell.
+    pub fn has_due_items(&self, tick_ms: i64) -> bool {
+        let mut due = self.due_items.iter().chain(self.enqueued.get(&tick_ms).into_iter().flatten());
+        !self.profile.is_aligned
+            || due.all(|name| self.is_paid(&Slot { schedule: item::schedule(Some(name)), fire_ms: tick_ms }))
+    }
+
+    /// No job runs between two items either. So the healthy run, which learns the items, waits for as many as the tick
+    /// before had.
+    fn may_have_further_items(&self, tick_ms: i64) -> bool {
+        let item_count = |tick_ms| self.payment_counts.get(&tick_ms).map_or(0, BTreeMap::len);
+        self.trial == Trial::Healthy && item_count(tick_ms) < item_count(tick_ms - self.profile.period_ms())
     }
 }

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | [`manifest`] | reads `aegis.toml` |
 //! | [`ticks`] | which tick a call of the job belongs to |
+//! | [`items`] | which items are due at every tick |
 //! | [`start`], [`concurrency`] | when a replica is up, and how many runs fit on the machine |
 //! | [`strikes`], [`requests`] | the strikes of each fault with their witnesses, and the store requests that `--thorough` disturbs |
 //! | [`history`] | what the log says so far, and whether the run may go on to its next phase |
@@ -12,7 +13,9 @@
 //! | [`waiting`] | what a run is waiting for |
 //! | [`load`] | whether the machine's load can explain a finding |
 //! | [`check`] | what is wrong with the set-up |
+//! | [`owner`] | whether a lock's owner is only the process id or the host name |
 //! | [`verdict`] | once, late, twice, lost and so on, for one run |
+//! | [`requirement`] | which results count, and whether the job has passed |
 //! | [`advice`] | the sentences that sum up all runs |
 //! | [`gallery`] | the recorded results of well-known schedulers |
 //! | [`version`] | which of those results are outdated |
@@ -25,9 +28,12 @@ pub mod concurrency;
 pub mod gallery;
 pub mod history;
 mod holds;
+pub mod items;
 pub mod load;
 pub mod manifest;
+pub mod owner;
 pub mod requests;
+pub mod requirement;
 pub mod start;
 pub mod strikes;
 #[cfg(test)]

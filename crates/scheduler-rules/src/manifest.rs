@@ -3,7 +3,7 @@
 
 use std::num::NonZeroU16;
 
-use domain::application::{Profile, Store, StoreSet};
+use domain::application::{JobPromise, Profile, Store, StoreSet};
 use domain::item;
 use scenario::FileProblem;
 use scenario::read::node::{Node, Table, Value};
@@ -11,17 +11,20 @@ use scenario::read::problems::Problems;
 use scenario::read::values;
 
 pub const FILE: &str = "aegis.toml";
-pub const MAX_BYTES: usize = 16 << 10;
+pub const MAX_BYTES: usize = 128 << 10;
 /// The variables that tell the application's own store its folder and its port, and the application that port.
 pub const STORE_FOLDER: &str = "AEGIS_STORE_FOLDER";
 pub const STORE_PORT: &str = "AEGIS_STORE_PORT";
+/// The variable that tells the command `enqueue` the id of the new item.
+pub const ITEM: &str = "AEGIS_ITEM";
 
-const MAX_ITEMS: usize = 20;
 const MAX_START_S: u16 = 900;
 const MAX_COMMANDS: usize = 8;
 const MAX_PERIOD_S: u16 = 300;
 const MAX_RECOVER_S: u16 = 600;
 const DEFAULT_RECOVER_S: u16 = 30;
+/// The least time between two additions of items for a poller, which leaves room for a strike between them.
+const MIN_ENQUEUE_PERIOD_S: u16 = 6;
 
 /// Words that mean something only to a shell.
 const SHELL_OPERATORS: [&str; 6] = ["&&", "||", "|", ";", "&", "<"];
@@ -45,6 +48,8 @@ pub struct Manifest {
     pub profile: Profile,
     /// Runs once, before all runs.
     pub setup: Option<CommandLine>,
+    /// Adds one item for a poller.
+    pub enqueue: Option<CommandLine>,
     /// A replica is one process of each of these.
     pub run: Vec<CommandLine>,
     pub other_store: Option<StoreCommands<CommandLine>>,
@@ -90,21 +95,38 @@ fn read_manifest(root: &Node, problems: &mut Problems) -> Option<Manifest> {
     let setup = file.get("setup").and_then(|node| read_command(node, "setup", problems));
     let run = required_key(&mut file, "run", r#"a line such as run = ["java -jar target/app.jar"]"#, problems)
         .and_then(|node| read_commands(node, problems));
-    let period_s = required_key(&mut file, "period_s", "the job's period in seconds, as in period_s = 10", problems)
-        .and_then(|node| read_period(node, problems));
+    let enqueue_node = file.get("enqueue");
+    let enqueue = enqueue_node.and_then(|node| read_command(node, "enqueue", problems));
+    let is_poller = enqueue_node.is_some();
+    let period_s = if is_poller {
+        // An item may wait for a whole interval of the poller, and must then be paid before the next ones come.
+        let poll_s = file.get("period_s").and_then(|node| read_period(node, problems));
+        Some(MIN_ENQUEUE_PERIOD_S.max(2 * poll_s.unwrap_or(0)))
+    } else {
+        let example = "the job's period in seconds, as in period_s = 10; or `enqueue`, if it drains a table or a queue";
+        required_key(&mut file, "period_s", example, problems).and_then(|node| read_period(node, problems))
+    };
+    let promises = JobPromise::ALL.map(|promise| (promise.name(), promise));
+    let promise = file.get("promise").and_then(|node| values::word(node, "promise", &promises, problems));
     let is_aligned = file.get("aligned").and_then(|node| values::flag(node, "aligned", problems));
     let recover_s =
         file.get("recover_s").and_then(|node| values::number(node, "recover_s", 1..=MAX_RECOVER_S, problems));
     let start_s = file.get("start_s").and_then(|node| values::number(node, "start_s", 1..=MAX_START_S, problems));
-    let items = file.get("items").map(|node| read_items(node, problems)).unwrap_or_default();
+    let items_node = file.get("items");
+    let items = items_node.map(|node| read_items(node, problems)).unwrap_or_default();
+    if let Some(node) = items_node.filter(|_| is_poller) {
+        problems.add(&node.span, "with `enqueue`, Aegis names the items itself, so leave `items` out", "");
+    }
     file.done(problems);
     let profile = Profile {
         store: store?,
         period_s: NonZeroU16::new(period_s?)?,
-        is_aligned: is_aligned.unwrap_or(true),
+        is_aligned: is_poller || is_aligned.unwrap_or(true),
         recover_s: recover_s.unwrap_or(DEFAULT_RECOVER_S),
+        promise,
+        is_poller,
     };
-    Some(Manifest { profile, setup, run: run?, other_store, start_s, items })
+    Some(Manifest { profile, setup, enqueue, run: run?, other_store, start_s, items })
 }
 
 fn read_period(node: &Node, problems: &mut Problems) -> Option<u16> {
@@ -158,7 +180,7 @@ fn read_store_commands(node: &Node, problems: &mut Problems) -> Option<StoreComm
     if run.is_none() {
         problems.add(&node.span, "[other_store] needs `run`", OTHER_STORE_HINT);
     }
-    for key in ["setup", "period_s", "aligned", "recover_s", "start_s", "items"] {
+    for key in ["setup", "enqueue", "period_s", "promise", "aligned", "recover_s", "start_s", "items"] {
         // `get` alone would offer the key among those that the table allows.
         if table.has(key)
             && let Some(node) = table.get(key)
@@ -171,6 +193,12 @@ fn read_store_commands(node: &Node, problems: &mut Problems) -> Option<StoreComm
 }
 
 fn read_items(node: &Node, problems: &mut Problems) -> Vec<String> {
+    let count = elements(node).len();
+    if count > item::MAX_PER_TICK {
+        problems.add(&node.span, format!("`items` has {count} names"), format!("at most {}", item::MAX_PER_TICK));
+        return Vec::new();
+    }
+
     let mut items = Vec::new();
     for node in elements(node) {
         if !matches!(node.value, Value::Text(_)) {
@@ -188,9 +216,6 @@ fn read_items(node: &Node, problems: &mut Problems) -> Vec<String> {
             problems.add(&node.span, format!("`items` lists {name:?} twice"), "");
         }
         items.push(name);
-    }
-    if items.len() > MAX_ITEMS {
-        problems.add(&node.span, format!("`items` has {} names", items.len()), format!("at most {MAX_ITEMS}"));
     }
     items
 }

@@ -242,7 +242,7 @@ mod tests {
     /// A and B were started at 0 s, and have sent a query at 1 s.
     fn migrating(start_s: Option<u16>, healthy_start: Option<MeasuredStart>) -> StartTracker {
         let period_s = NonZeroU16::new(10).unwrap();
-        let profile = Profile { store: StoreSet::of(Store::Postgres), period_s, is_aligned: true, recover_s: 30 };
+        let profile = Profile::new(StoreSet::of(Store::Postgres), period_s, 30);
         let mut starts = StartTracker::new(profile, start_s, healthy_start);
         for name in ["A", "B"] {
             let process = ProcessName::Replica(name.to_owned());

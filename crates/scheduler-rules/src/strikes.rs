@@ -6,7 +6,7 @@
 
 pub mod witness;
 
-use domain::application::{IntendedSituation, Profile, Trial};
+use domain::application::{IntendedSituation, Profile, Strike, Trial};
 use domain::ids::Endpoint;
 
 use crate::requests;
@@ -41,10 +41,10 @@ impl StrikeTry {
 /// One strike of a plan. Replicas are numbered from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StrikePlan {
-    JobFailure(JobFailure),
+    JobFailure(JobFailure, ItemPlace),
     /// Played only if the job names its tick, and an earlier job failure was retried within its period.
     LateJobFailure(JobFailure),
-    OutageInJob(ReplicaOutage),
+    OutageInJob(ReplicaOutage, ItemPlace),
     OutageAcrossTick(ReplicaOutage, usize),
     KillAcrossTick(usize),
     AllDown,
@@ -65,6 +65,42 @@ pub enum StrikePlan {
     FailOver(Endpoint),
     /// A series of strikes, which depends on the requests that the application sends.
     SingleRequests,
+}
+
+/// Which item of a tick a strike in the job hits. A job without items has only the first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ItemPlace {
+    First,
+    Middle,
+    Last,
+}
+
+impl ItemPlace {
+    /// The places that differ in a tick with so many items.
+    fn among(items: usize) -> &'static [ItemPlace] {
+        match items {
+            0 | 1 => &[ItemPlace::First],
+            2 => &[ItemPlace::First, ItemPlace::Last],
+            _ => &[ItemPlace::First, ItemPlace::Middle, ItemPlace::Last],
+        }
+    }
+
+    /// How many of a tick's items come before it.
+    pub fn index(self, items: usize) -> usize {
+        match self {
+            ItemPlace::First => 0,
+            ItemPlace::Middle => items / 2,
+            ItemPlace::Last => items.saturating_sub(1),
+        }
+    }
+
+    pub fn strike(self) -> Strike {
+        match self {
+            ItemPlace::First => Strike::InJob,
+            ItemPlace::Middle => Strike::AtMiddleItem,
+            ItemPlace::Last => Strike::AtLastItem,
+        }
+    }
 }
 
 /// What breaks off a job, so that it may be retried.
@@ -90,16 +126,19 @@ pub enum BeforeTick {
     IsLaunched,
 }
 
-pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan> {
+/// `items` is how many items a tick has.
+pub fn plan(trial: Trial, profile: &Profile, replicas: usize, items: usize) -> Vec<StrikePlan> {
     // To take away the only replica across a tick is the fault `all-down`.
     let each_replica = || (0..replicas).filter(move |_| replicas > 1);
-    let failures = |failure, count| {
+    let places = ItemPlace::among(items);
+    let failures = |failure, at_least: usize| {
         let late = profile.is_aligned.then_some(StrikePlan::LateJobFailure(failure));
-        std::iter::repeat_n(StrikePlan::JobFailure(failure), count).chain(late)
+        let in_job = places.iter().cycle().take(at_least.max(places.len()));
+        in_job.map(move |place| StrikePlan::JobFailure(failure, *place)).chain(late)
     };
-    let outages = |outage| {
+    let outages = |outage, places: &[ItemPlace]| {
         let across_ticks = each_replica().map(move |replica| StrikePlan::OutageAcrossTick(outage, replica));
-        [StrikePlan::OutageInJob(outage)].into_iter().chain(across_ticks).collect()
+        places.iter().map(|place| StrikePlan::OutageInJob(outage, *place)).chain(across_ticks).collect()
     };
     let restarts = |moment| each_replica().map(move |replica| StrikePlan::RestartAtTick(replica, moment));
     match trial {
@@ -111,8 +150,8 @@ pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan>
         // If an error ends a replica's timer, the others hide that until each has had one.
         Trial::BankError => failures(JobFailure::ErrorBeforePaying, replicas).collect(),
         Trial::BankErrorAfterPaying => failures(JobFailure::ErrorAfterPaying, replicas).collect(),
-        Trial::Pause => outages(ReplicaOutage::Paused),
-        Trial::Cut => outages(ReplicaOutage::CutOff),
+        Trial::Pause => outages(ReplicaOutage::Paused, places),
+        Trial::Cut => outages(ReplicaOutage::CutOff, &[ItemPlace::First]),
         Trial::StoreRestart => {
             let both_strikes = |store| [StrikePlan::RestartStore(store), StrikePlan::StoreAcrossTick(store)];
             profile.store.endpoints().flat_map(both_strikes).collect()
@@ -152,22 +191,22 @@ pub struct StrikesEstimate {
     pub starts: usize,
 }
 
-pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64) -> StrikesEstimate {
+pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, items: usize, start_ms: i64) -> StrikesEstimate {
     let period_ms = profile.period_ms();
     let recover_ms = profile.recover_ms();
     // Each strike waits for its tick, and is followed by an undisturbed one.
     let overhead_ms = 2 * period_ms;
     let mut total = StrikesEstimate { ms: if trial == Trial::Healthy { 3 * period_ms } else { recover_ms }, starts: 0 };
-    for planned in plan(trial, profile, replicas) {
+    for planned in plan(trial, profile, replicas, items) {
         let (ms, starts) = match planned {
             // Only the run will show whether the job retries and gets this strike, so it always counts.
             StrikePlan::LateJobFailure(_) => (period_ms + recover_ms, 0),
-            StrikePlan::JobFailure(JobFailure::KillBeforePaying) => (recover_ms - period_ms, 1),
-            StrikePlan::JobFailure(JobFailure::ErrorBeforePaying) => (recover_ms - period_ms, 0),
-            StrikePlan::JobFailure(JobFailure::KillAfterPaying)
+            StrikePlan::JobFailure(JobFailure::KillBeforePaying, _) => (recover_ms - period_ms, 1),
+            StrikePlan::JobFailure(JobFailure::ErrorBeforePaying, _) => (recover_ms - period_ms, 0),
+            StrikePlan::JobFailure(JobFailure::KillAfterPaying, _)
             | StrikePlan::KillAcrossTick(_)
             | StrikePlan::SlowStart => (0, 1),
-            StrikePlan::OutageInJob(_) | StrikePlan::OutageAcrossTick(..) => (recover_ms, 0),
+            StrikePlan::OutageInJob(..) | StrikePlan::OutageAcrossTick(..) => (recover_ms, 0),
             StrikePlan::AllDown | StrikePlan::LateRollingRestart => (0, replicas),
             StrikePlan::RollingRestart => (period_ms * replicas as i64, replicas),
             StrikePlan::RestartAtTick(..) => (0, 1),
@@ -177,7 +216,7 @@ pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64)
                 let strike_ms = overhead_ms + if trial == Trial::RequestStalls { recover_ms } else { period_ms };
                 (strike_ms * (2 * requests::MAX_REQUESTS_PER_PHASE + 3) as i64, requests::MAX_REQUESTS_PER_PHASE + 2)
             }
-            StrikePlan::JobFailure(JobFailure::ErrorAfterPaying)
+            StrikePlan::JobFailure(JobFailure::ErrorAfterPaying, _)
             | StrikePlan::LateTimer(_)
             | StrikePlan::Race { .. }
             | StrikePlan::ResetConnections(_)
@@ -200,27 +239,41 @@ mod tests {
 
     use super::*;
 
-    const PROFILE: Profile = Profile {
-        store: StoreSet::of(Store::Redis),
-        period_s: NonZeroU16::new(10).unwrap(),
-        is_aligned: true,
-        recover_s: 30,
-    };
+    const PROFILE: Profile = Profile::new(StoreSet::of(Store::Redis), NonZeroU16::new(10).unwrap(), 30);
+
+    #[test]
+    fn crashes_pauses_and_errors_strike_the_first_item_one_in_the_middle_and_the_last() {
+        for trial in
+            [Trial::KillInJob, Trial::KillAfterEffect, Trial::Pause, Trial::BankError, Trial::BankErrorAfterPaying]
+        {
+            for (items, expected) in [(0, &[0][..]), (1, &[0]), (2, &[0, 1]), (3, &[0, 1, 2]), (200, &[0, 100, 199])] {
+                let index = |planned| match planned {
+                    StrikePlan::JobFailure(_, place) | StrikePlan::OutageInJob(_, place) => Some(place.index(items)),
+                    _ => None,
+                };
+                let struck = Vec::from_iter(plan(trial, &PROFILE, 1, items).into_iter().filter_map(index));
+                assert_eq!(struck, expected, "{trial:?}");
+            }
+        }
+    }
 
     #[test]
     fn each_replica_gets_a_strike_unless_it_is_the_only_one() {
         let across_ticks = [0, 1, 2].map(|replica| StrikePlan::OutageAcrossTick(ReplicaOutage::CutOff, replica));
-        assert_eq!(plan(Trial::Cut, &PROFILE, 3)[1..], across_ticks);
-        assert_eq!(plan(Trial::Cut, &PROFILE, 1), [StrikePlan::OutageInJob(ReplicaOutage::CutOff)]);
-        assert_eq!(plan(Trial::RollingRestart, &PROFILE, 1), [StrikePlan::RollingRestart]);
+        assert_eq!(plan(Trial::Cut, &PROFILE, 3, 0)[1..], across_ticks);
+        assert_eq!(
+            plan(Trial::Cut, &PROFILE, 1, 0),
+            [StrikePlan::OutageInJob(ReplicaOutage::CutOff, ItemPlace::First)]
+        );
+        assert_eq!(plan(Trial::RollingRestart, &PROFILE, 1, 0), [StrikePlan::RollingRestart]);
     }
 
     #[test]
     fn each_store_restarts_but_only_those_of_the_lab_fail_over() {
         let profile = Profile { store: Store::ALL.into_iter().collect(), ..PROFILE };
-        assert_eq!(plan(Trial::StoreRestart, &profile, 2).len(), 6);
+        assert_eq!(plan(Trial::StoreRestart, &profile, 2, 0).len(), 6);
         assert_eq!(
-            plan(Trial::Failover, &profile, 2),
+            plan(Trial::Failover, &profile, 2, 0),
             [Endpoint::Postgres, Endpoint::Redis(1)].map(StrikePlan::FailOver)
         );
     }
@@ -234,7 +287,7 @@ mod tests {
     #[test]
     fn no_usual_fault_is_planned_to_take_over_four_minutes() {
         for trial in Trial::ALL {
-            assert!(estimate(trial, &PROFILE, 2, 1000).ms <= 240_000, "{trial:?}");
+            assert!(estimate(trial, &PROFILE, 2, 0, 1000).ms <= 240_000, "{trial:?}");
         }
     }
 }

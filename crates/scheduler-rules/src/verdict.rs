@@ -2,7 +2,7 @@
 //! run within N s", and only after the engine has waited for the application to recover.
 //!
 //! Each finding has a [`FindingKind`], and the worst kind is the run's one [result](AppVerdict::result). The outcome on
-//! pages, the summary, JUnit and `--require` all follow from it.
+//! pages, the summary and the [requirement](crate::requirement) all follow from it.
 //!
 //! ```text
 //! 20  A begins, and is killed      30  nobody begins      35  B pays the tick of 20      40  B pays
@@ -60,6 +60,9 @@ pub enum FindingKind {
 }
 
 impl FindingKind {
+    /// The kinds that say that a payment is missing.
+    pub(crate) const MISSES: [FindingKind; 3] = [FindingKind::Lost, FindingKind::Skipped, FindingKind::Gap];
+
     pub fn is_good(self) -> bool {
         self.outcome().is_some_and(TickOutcome::is_good)
     }
@@ -174,6 +177,39 @@ pub struct AppVerdict {
     pub evidence: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub early: Option<EarlyJobs>,
+    #[serde(skip)]
+    pub workload: Workload,
+    /// Whether the job pays items, but nobody can tell which of them a tick must have.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_unknown_items: bool,
+    /// Whether the run shows harm, but may have missed other harm, as when a strike lacks its witness.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_partly_tried: bool,
+    /// The evidence that the lock works only because the test's process ids differ.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner_is_process_id: Option<String>,
+}
+
+/// What a job pays.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Workload {
+    /// One payment for each tick.
+    #[default]
+    Ticks,
+    /// Several items for each tick.
+    Items,
+    /// The items that the lab adds, without any ticks.
+    Enqueued,
+}
+
+impl Workload {
+    fn of(history: &History) -> Workload {
+        match (history.profile.is_poller, history.names_items()) {
+            (true, _) => Workload::Enqueued,
+            (false, true) => Workload::Items,
+            (false, false) => Workload::Ticks,
+        }
+    }
 }
 
 impl AppVerdict {
@@ -199,6 +235,7 @@ impl AppVerdict {
             _ if needs_lab_store && store.lab_managed().is_empty() => "This fault needs the lab's Postgres or Redis.",
             Trial::StoreEmptied if store.lab_managed().is_empty() => "This fault needs the lab's Redis.",
             Trial::StoreEmptied if !store.contains(Store::Redis) => "Postgres keeps its data in a restart.",
+            Trial::LateTimer if profile.is_poller => "A poller has no tick for which it could be late.",
             Trial::SlowStart | Trial::LateTimer | Trial::Race if replicas < 2 => "This fault needs a second replica.",
             Trial::LateTimer | Trial::Race if !profile.is_aligned => "This fault needs a job that follows the clock.",
             _ => return None,
@@ -209,17 +246,28 @@ impl AppVerdict {
     pub fn of(history: &History) -> AppVerdict {
         let flaw = check::flaw(history);
         let early = if flaw.is_none() { EarlyJobs::of(history) } else { None };
-        let remarks = remarks(history, flaw.is_some());
+        let mut remarks = remarks(history, flaw.is_some());
         let verdict = match flaw {
             Some(flaw) => AppVerdict::inconclusive(flaw),
             None => AppVerdict::of_valid_set_up(history),
         };
-        AppVerdict { remarks, early, ..verdict }
+
+        if verdict.may_come_from_shared_owner() {
+            remarks.extend(history.problem_text(AppProblem::OwnerIsHostName));
+        }
+        let owner_is_process_id = history.problem_text(AppProblem::OwnerIsProcessId).filter(|_| verdict.is_measured());
+        AppVerdict { remarks, early, owner_is_process_id, workload: Workload::of(history), ..verdict }
+    }
+
+    /// Whether two jobs have run at once, for no cause that is independent of the lock's owner.
+    fn may_come_from_shared_owner(&self) -> bool {
+        let fits = |cause| matches!(cause, FailureCause::FreedOthersLock | FailureCause::IgnoredRefusal);
+        (self.has(FindingKind::Twice) || self.has(FindingKind::Overlap)) && self.first_cause.is_none_or(fits)
     }
 
     fn of_valid_set_up(history: &History) -> AppVerdict {
-        if let Some(refused) = check::always_refused(history) {
-            return assemble::never_granted(history, &refused);
+        if let Some(refusals) = check::always_refused(history) {
+            return assemble::never_granted(history, &refusals);
         }
         let run = history.judging_began_ms().map(|judging_began_ms| JudgedRun::new(history, judging_began_ms));
         match (run, &history.lab_problem) {
@@ -274,6 +322,7 @@ impl AppVerdict {
             AppRunResult::Inconclusive | AppRunResult::NotApplicable => ReportSection::NotTried,
             AppRunResult::Failed(TickOutcome::Stopped) => ReportSection::Lasting,
             _ if self.causes.contains(&FailureCause::EndlessRepeats) => ReportSection::Lasting,
+            _ if self.has(FindingKind::Gone) => ReportSection::Lasting,
             _ => trial.section(),
         }
     }
@@ -317,15 +366,28 @@ impl AppVerdict {
             details.extend(summary.notes.iter().map(|note| note.title().to_owned()));
         }
         details.extend(is_counted.then(|| format!("{} skipped", count_with_noun(self.skipped, "tick"))));
-        details.extend(self.delay_ms.map(|delay_ms| format!("delayed by up to {}", seconds(delay_ms))));
+        details.extend(self.circumstances());
+        details
+    }
+
+    /// The details that limit what a result is worth.
+    pub fn circumstances(&self) -> Vec<String> {
+        let mut details =
+            Vec::from_iter(self.delay_ms.map(|delay_ms| format!("delayed by up to {}", seconds(delay_ms))));
         details.extend(self.is_under_load.then(|| "under load".to_owned()));
         details.extend(self.timer_late_ms.map(|late_ms| format!("timer {} late", seconds(late_ms))));
         details.extend(self.repeated_during_start.then(|| "a repeat during the start".to_owned()));
+        details.extend(self.owner_is_process_id.as_ref().map(|_| "but the lock's owner is the process id".to_owned()));
         details.extend(self.never_back.iter().map(|name| format!("{name} never came back")));
         details.extend(
             (self.untried > 0).then(|| format!("{} left out", count_with_noun(self.untried as usize, "strike"))),
         );
         details
+    }
+
+    /// The sentences that say what happened, one for each kind of finding. The other sentences explain them.
+    pub fn findings(&self) -> &[String] {
+        &self.sentences[..self.kinds.len().min(self.sentences.len())]
     }
 
     /// The result for people, as in "paid late (both ran, 2 ticks skipped)".
@@ -348,6 +410,8 @@ impl AppVerdict {
 fn remarks(history: &History, has_flaw: bool) -> Vec<String> {
     let is_reported_elsewhere = |app_problem: AppProblem| match app_problem {
         AppProblem::OutsideConnection | AppProblem::SharesSomething => true,
+        AppProblem::OwnerIsProcessId | AppProblem::OwnerIsHostName => true,
+        AppProblem::EnqueueFailed => has_flaw,
         AppProblem::Exited | AppProblem::NotStarted => {
             (has_flaw && history.judging_began_ms().is_none()) || check::always_refused(history).is_some()
         }

@@ -6,7 +6,7 @@ use domain::application::{Profile, Trial};
 /// The version that new runs are logged with. For a change that can change a result, raise it, and return it from
 /// [`of_fault`] for the faults concerned. If only the causes or the sentences change, raise it alone: recorded results
 /// are then judged again from their logs.
-pub const RULES: u32 = 5;
+pub const RULES: u32 = 6;
 
 /// The version in which the rules of this fault last changed for an application with this profile.
 pub fn of_fault(trial: Trial, profile: &Profile) -> u32 {

@@ -27,7 +27,7 @@ pub(crate) fn time_of_day(unix_ms: i64) -> String {
 /// Names a tick or one of its items, without the article.
 pub(crate) fn tick_label(slot: &Slot) -> String {
     match item::of_slot(slot) {
-        Some(item) => format!("item `{item}` of {}", time_of_day(slot.fire_ms)),
+        Some(item) => format!("item {} of {}", quoted(item), time_of_day(slot.fire_ms)),
         None => format!("tick of {}", time_of_day(slot.fire_ms)),
     }
 }

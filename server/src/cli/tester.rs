@@ -50,7 +50,7 @@ pub(super) trait TestReport {
 }
 
 /// Whether this looks like a user's own file, such as an adapter. A path without an extension may be `/dev/stdout`.
-fn is_users_own_file(file: &Path) -> bool {
+pub(super) fn is_users_own_file(file: &Path) -> bool {
     if !file.is_file() || file.extension().is_none_or(|extension| extension.eq_ignore_ascii_case("xml")) {
         return false;
     }
@@ -139,7 +139,7 @@ impl Recordings {
     }
 }
 
-/// Writes a run into `folder`, replacing that of an earlier test, and returns its file.
+/// Writes a run into `folder`, and returns its file.
 pub(super) fn save_run(folder: &Path, stem: &str, run: &Export) -> Result<PathBuf, String> {
     let file = folder.join(format!("{stem}.json"));
     let written: io::Result<()> = fs::create_dir_all(folder).and_then(|()| fs::write(&file, run.to_json()?));

@@ -1,7 +1,10 @@
 //! Above the stage: a tab for each job, and the strip of that job's ticks or of a lock's promises.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use domain::ids::Slot;
-use domain::outcome::{Summary, TickResult};
+use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::promise::Promise;
 use film::{Focus, Frame};
 use leptos::prelude::*;
@@ -18,14 +21,44 @@ use crate::ui::{memo, reactive, words};
 
 /// How many ticks the strip shows at a time.
 const VISIBLE_TICKS: usize = 8;
+/// How many of an application's items get a tab, apart from the one that is shown.
+const VISIBLE_ITEMS: usize = 8;
 const DAY_MS: i64 = 86_400_000;
 
+/// The jobs with the worst outcomes and the one that is shown, in the order of `jobs`.
+fn worst_jobs(mut jobs: Vec<String>, ticks: &[TickResult], shown: &str) -> Vec<String> {
+    let mut outcomes: BTreeMap<&str, Option<TickOutcome>> = BTreeMap::new();
+    for tick in ticks {
+        let worst = outcomes.entry(&tick.slot.schedule).or_default();
+        *worst = tick.outcome.max(*worst);
+    }
+
+    let mut ranked = jobs.clone();
+    ranked.sort_by_key(|job| Reverse(outcomes.get(job.as_str()).copied().flatten()));
+    ranked.truncate(VISIBLE_ITEMS);
+
+    jobs.retain(|job| job == shown || ranked.contains(job));
+    jobs
+}
+
 pub(super) fn job_tabs(state: ViewState) -> AnyView {
-    let jobs = memo(move || {
+    let all_jobs = memo(move || {
         state.with_live(|run| {
             if run.is_lab && run.ended.is_none() { catalog::names(run) } else { run.slots.keys().cloned().collect() }
         })
     });
+    let jobs = memo(move || {
+        if !state.with_live(|run| run.is_of_application()) {
+            return all_jobs.get();
+        }
+        state.with_ticks(|ticks| worst_jobs(all_jobs.get(), ticks, &state.schedule.read()))
+    });
+    let left_out = move || {
+        let count = all_jobs.read().len() - jobs.read().len();
+        (count > 0)
+            .then(|| view! { <span class="muted lab-more">{format!("and {count} more, none of them worse")}</span> })
+    };
+
     // The strip cannot show all ticks of a long run, so even a single job gets a tab with their summary.
     let is_long = state.with_live_untracked(|run| {
         run.ended.is_some() && !run.is_of_application() && run.verdict().ticks.len() > VISIBLE_TICKS
@@ -44,7 +77,7 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
     when(
         move || jobs.read().len() > 1 || is_long,
         move || {
-            view! { <div class="lab-tabs lab-jobs" role="group" aria-label="Jobs"><Keyed each=move || jobs.get() key=String::clone children=tab /></div> }.into_any()
+            view! { <div class="lab-tabs lab-jobs" role="group" aria-label="Jobs"><Keyed each=move || jobs.get() key=String::clone children=tab />{reactive(left_out)}</div> }.into_any()
         },
     )
 }
@@ -227,4 +260,26 @@ fn promise_strip(state: ViewState, breaches: &[BreachSummary]) -> AnyView {
         </div>
     }
     .into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_many_items_the_worst_and_the_shown_one_get_a_tab() {
+        let jobs = Vec::from_iter((10..40).map(|number| format!("job:{number}")));
+        let tick = |job: &String| TickResult {
+            slot: Slot { schedule: job.clone(), fire_ms: 0 },
+            outcome: Some(if job == "job:39" { TickOutcome::Never } else { TickOutcome::Once }),
+            notes: Default::default(),
+            payments: Vec::new(),
+            is_over: true,
+        };
+        let ticks = Vec::from_iter(jobs.iter().map(tick));
+
+        let tabs = worst_jobs(jobs, &ticks, "job:25");
+
+        assert_eq!(tabs[VISIBLE_ITEMS - 2..], ["job:16", "job:25", "job:39"]);
+    }
 }

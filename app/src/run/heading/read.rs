@@ -66,7 +66,10 @@ impl RunHeading {
         let mut facts = vec![
             pair("Application", name),
             pair("Bank’s check", check),
-            pair("Ticks", &format!("Every {} s", history.profile.period_s)),
+            pair(
+                if history.profile.is_poller { "New items" } else { "Ticks" },
+                &format!("Every {} s", history.profile.period_s),
+            ),
         ];
         let back_link = match log.first().map(|first| &first.kind) {
             Some(Kind::Began { tag: Some(tag), .. }) if tag == scheduler_rules::gallery::TAG => {

@@ -226,8 +226,7 @@ impl RunProjection {
                     previous.finished.is_none() && previous.id.incarnation == attempt.incarnation
                 });
                 if !is_busy {
-                    let new_attempt = AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at_us);
-                    replica.attempts.insert(slot.schedule.clone(), new_attempt);
+                    replica.add_attempt(AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at_us));
                 }
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),

@@ -34,6 +34,8 @@ pub struct LabReplica {
     pub is_leaving: bool,
     /// The replica's latest attempt for each cron schedule, by the schedule's name.
     pub attempts: BTreeMap<String, AttemptView>,
+    /// The keys of `attempts`, by incarnation and number, because an application's job can have a thousand items.
+    schedules: BTreeMap<(u32, u32), String>,
     /// The slots that the replica plans to retry.
     retries: BTreeSet<Slot>,
 }
@@ -74,7 +76,16 @@ impl LabReplica {
 
     /// Looks up an attempt by id. Only the latest attempt of each cron schedule is kept, so older ones return `None`.
     pub(super) fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut AttemptView> {
-        self.attempts.values_mut().find(|attempt| attempt.id == *id)
+        self.attempts.get_mut(self.schedules.get(&(id.incarnation, id.n))?)
+    }
+
+    /// Replaces the previous attempt of the same schedule.
+    pub(super) fn add_attempt(&mut self, attempt: AttemptView) {
+        let (number, schedule) = ((attempt.id.incarnation, attempt.id.n), attempt.slot.schedule.clone());
+        if let Some(previous) = self.attempts.insert(schedule.clone(), attempt) {
+            self.schedules.remove(&(previous.id.incarnation, previous.id.n));
+        }
+        self.schedules.insert(number, schedule);
     }
 }
 

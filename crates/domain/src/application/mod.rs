@@ -3,6 +3,7 @@
 //!
 //! Such a run tries one fault, its *trial*. A *strike* is one injection of that fault, and a run has several of them.
 
+mod promise;
 mod store;
 mod strike;
 mod trial;
@@ -13,11 +14,13 @@ use std::num::NonZeroU16;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
+pub use self::promise::JobPromise;
 pub use self::store::{Store, StoreSet};
 pub use self::strike::{AppPhase, BankErrorTiming, Strike, UntriedReason};
 pub use self::trial::{ReportSection, Trial};
 pub use self::witness::{DesignTrait, IntendedSituation, TargetStatus, Witness};
 use crate::ids::{AttemptId, Endpoint, Slot};
+use crate::item;
 use crate::strategy::{LockAt, StrategyInfo, none};
 
 /// The strategy of an application's run is `app/NAME`. It is not in the registry, so no scenario can name it.
@@ -34,9 +37,29 @@ pub struct Profile {
     pub is_aligned: bool,
     /// A time that is longer than each lock, heartbeat and stall timeout of the application.
     pub recover_s: u16,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<JobPromise>,
+    /// Whether the job drains a table or a queue. It has no ticks, so the times at which the lab adds items stand for
+    /// them, and `period_s` is the time between those.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_poller: bool,
 }
 
 impl Profile {
+    /// A job that follows the clock, and promises nothing.
+    pub const fn new(store: StoreSet, period_s: NonZeroU16, recover_s: u16) -> Profile {
+        Profile { store, period_s, is_aligned: true, recover_s, promise: None, is_poller: false }
+    }
+
+    /// When there is work for the job, as in "a tick every 10 s".
+    pub fn rhythm(&self) -> String {
+        if self.is_poller {
+            format!("{} new items every {} s", item::ENQUEUED_AT_ONCE, self.period_s)
+        } else {
+            format!("a tick every {} s", self.period_s)
+        }
+    }
+
     pub fn period_ms(&self) -> i64 {
         i64::from(self.period_s.get()) * 1000
     }
@@ -195,6 +218,14 @@ pub enum AppProblem {
     SharesSomething,
     /// The started process ended on SIGTERM, but its descendants did not get the signal.
     SigtermNotPassedOn,
+    /// The command `enqueue` has failed, although no fault had struck a store.
+    EnqueueFailed,
+    /// Only the process id tells the replicas apart as the owners of a lock.
+    OwnerIsProcessId,
+    /// Like `OwnerIsProcessId`, but nothing reads or compares that owner.
+    UnreadOwnerIsProcessId,
+    /// The replicas own a lock under one name, which contains the host name.
+    OwnerIsHostName,
 }
 
 impl AppProblem {

@@ -34,6 +34,16 @@ pub enum Strike {
     },
     /// Shortly before the next run of a job that does not follow the clock.
     LateInInterval,
+    /// Like `InJob`, which strikes the first item of a tick, at one in the middle.
+    AtMiddleItem,
+    AtLastItem,
+}
+
+impl Strike {
+    /// Whether the bank holds a job for it.
+    pub fn holds_job(&self) -> bool {
+        matches!(self, Strike::InJob | Strike::LateRetry | Strike::AtMiddleItem | Strike::AtLastItem)
+    }
 }
 
 /// A part of an application's life whose store requests are disturbed one by one.
@@ -68,6 +78,8 @@ impl fmt::Display for Strike {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Strike::InJob => f.write_str("in the job"),
+            Strike::AtMiddleItem => f.write_str("at an item in the middle"),
+            Strike::AtLastItem => f.write_str("at the last item"),
             Strike::AcrossTick => f.write_str("across a tick"),
             Strike::BetweenTicks => f.write_str("between two ticks"),
             Strike::RestartAtTick => f.write_str("with a stop and a start just before a tick"),

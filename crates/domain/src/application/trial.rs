@@ -44,15 +44,18 @@ pub enum ReportSection {
     Design,
     /// Rare faults of the store.
     Store,
+    /// Faults that lose the store's writes. Only the report of a job with a promise lists them apart.
+    LostWrites,
     NotTried,
 }
 
 impl ReportSection {
-    pub const ALL: [ReportSection; 5] = [
+    pub const ALL: [ReportSection; 6] = [
         ReportSection::Lasting,
         ReportSection::Everyday,
         ReportSection::Design,
         ReportSection::Store,
+        ReportSection::LostWrites,
         ReportSection::NotTried,
     ];
 
@@ -62,18 +65,22 @@ impl ReportSection {
             ReportSection::Everyday => "What any job should survive",
             ReportSection::Design => "The price of the design",
             ReportSection::Store => "Rare faults of the store",
+            ReportSection::LostWrites => "Faults that lose the store's writes",
             ReportSection::NotTried => "What was not tried",
         }
     }
 
     pub fn detail(self) -> &'static str {
         match self {
-            ReportSection::Lasting => "The schedule stopped, or went on repeating, after the fault was over.",
+            ReportSection::Lasting => {
+                "After the fault was over, the job stopped or went on repeating, or a replica stayed down."
+            }
             ReportSection::Everyday => "These happen on an ordinary day, so a bad result is a bug.",
             ReportSection::Design => {
                 "After a crash, a job with retries may pay twice, and a job without them may lose the tick."
             }
             ReportSection::Store => "How much these matter depends on how often your store fails.",
+            ReportSection::LostWrites => "These do not count for the promise.",
             ReportSection::NotTried => "These faults do not apply, or their runs prove nothing.",
         }
     }

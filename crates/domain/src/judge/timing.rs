@@ -90,8 +90,11 @@ impl Timing {
 
     /// The items that an application must pay at the tick of `slot`.
     pub fn due_items(&self, slot: &Slot) -> Vec<Slot> {
-        let schedules = self.setup.application.iter().flat_map(|_| &self.setup.schedules);
-        let schedules = schedules.filter(|schedule| item::of_schedule(&schedule.name).is_some());
+        if self.setup.application.is_none() || item::of_slot(slot).is_some() {
+            return Vec::new();
+        }
+
+        let schedules = self.setup.schedules.iter().filter(|schedule| item::of_schedule(&schedule.name).is_some());
         schedules.map(|schedule| Slot { schedule: schedule.name.clone(), fire_ms: slot.fire_ms }).collect()
     }
 

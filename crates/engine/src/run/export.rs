@@ -28,6 +28,8 @@ const MAX_START_TIME_MS: i64 = 253_402_300_799_000;
 const MAX_EVENTS: usize = 250_000;
 /// The maximum number of attempts in an imported run. Real runs stay below this limit.
 const MAX_ATTEMPTS: usize = 20_000;
+/// An application's run may be this many times as large, because each item of each tick is an attempt.
+const APPLICATION_SCALE: usize = 5;
 /// Longest allowed name or title, in characters.
 const MAX_TEXT_CHARS: usize = 200;
 
@@ -104,7 +106,7 @@ impl Export {
         let mut judge = Judge::default();
         for event in &export.events {
             judge.push(event);
-            if judge.attempts() > MAX_ATTEMPTS {
+            if judge.attempts() > MAX_ATTEMPTS * export.scale() {
                 return Err(ImportError::Log("the log has more attempts than the lab supports"));
             }
         }
@@ -117,18 +119,28 @@ impl Export {
         version_of(&self.format)
     }
 
+    fn scale(&self) -> usize {
+        match self.events.first().map(|event| &event.kind) {
+            Some(Kind::Began { setup, .. }) if setup.application.is_some() => APPLICATION_SCALE,
+            _ => 1,
+        }
+    }
+
     /// Rejects logs that are too large to display or to check for violations.
     fn check_size(&self) -> Result<(), ImportError> {
         const TOO_LONG: ImportError = ImportError::Log("the run's name, its title or a replica's name is too long");
         let is_long = |text: &String| text.chars().count() > MAX_TEXT_CHARS;
-        if self.events.len() > MAX_EVENTS {
+        if self.events.len() > MAX_EVENTS * self.scale() {
             return Err(ImportError::Log("the log has more events than the lab supports"));
         }
         for event in &self.events {
             match &event.kind {
                 Kind::Began { name, title, .. } if is_long(name) || is_long(title) => return Err(TOO_LONG),
                 Kind::Began { setup, catalog, .. } | Kind::Undone { setup, catalog, .. } => {
-                    if setup.replicas.len() > Setup::MAX_REPLICAS || catalog.len() > MAX_SCHEDULES {
+                    // An application has a schedule for its job, and one for each item that is due.
+                    let max_schedules =
+                        if setup.application.is_some() { 1 + domain::item::MAX_PER_TICK } else { MAX_SCHEDULES };
+                    if setup.replicas.len() > Setup::MAX_REPLICAS || catalog.len() > max_schedules {
                         return Err(ImportError::Log(
                             "the set-up has more replicas or schedules than the lab supports",
                         ));

@@ -2,10 +2,14 @@
 
 use domain::lock_request::LockKind;
 
-use crate::verdict::{AppVerdict, FailureCause};
+use crate::verdict::{AppVerdict, FailureCause, Workload};
 
 /// The change that removes `cause`. It begins in lower case, because it continues a sentence.
 pub(super) fn fix_for(cause: FailureCause, verdict: &AppVerdict) -> &'static str {
+    if let Some(fix) = fix_for_items(cause, verdict) {
+        return fix;
+    }
+
     let lock_is = |kind| verdict.lock == Some(kind);
     match cause {
         FailureCause::NeverGranted => {
@@ -221,4 +225,31 @@ pub(super) fn fix_for(cause: FailureCause, verdict: &AppVerdict) -> &'static str
             "if two ticks must not run at once, hold one lock for the whole job, with the same name at every tick."
         }
     }
+}
+
+/// The same changes for a job that pays items. A key that is made from the tick alone would lose all items but one.
+fn fix_for_items(cause: FailureCause, verdict: &AppVerdict) -> Option<&'static str> {
+    use FailureCause::*;
+
+    let is_poller = verdict.workload == Workload::Enqueued;
+    Some(match cause {
+        _ if verdict.workload == Workload::Ticks => return None,
+        Retried | Forgotten if !verdict.sends_idempotency_key => {
+            "an item is sent again although the bank may have paid it, which no lock can rule out. Send an idempotency \
+             key for each item, which stays the same in a retry."
+        }
+        Retried | Forgotten | OtherKey | KeysDiffer | KeyReused => {
+            "give each item an idempotency key of its own, which stays the same in a retry. Make it from the item's id, \
+             and from the planned time of the tick if the same item is due again and again."
+        }
+        NoLock | BothTook if is_poller => {
+            "two replicas can both find an item before either takes it. Find and claim it in one step, such as an \
+             update of a row that is selected with FOR UPDATE SKIP LOCKED."
+        }
+        NotRetried if is_poller => {
+            "an item whose job is broken off is not sent again. If it must arrive, keep it until it is paid, let its \
+             claim run out, and send it again with an idempotency key."
+        }
+        _ => return None,
+    })
 }

@@ -25,7 +25,7 @@ pub struct JobExecution<'a> {
     pub(crate) seq: u64,
     pub(crate) attempt: &'a AttemptId,
     /// Equal for executions that do the same work.
-    pub(crate) tick_and_item: &'a Slot,
+    pub tick_and_item: &'a Slot,
 }
 
 impl JobExecution<'_> {

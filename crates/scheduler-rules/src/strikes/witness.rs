@@ -10,6 +10,8 @@
 
 mod race;
 
+use std::collections::BTreeMap;
+
 use domain::application::{DesignTrait, IntendedSituation, TargetStatus, TickNaming, Witness};
 use domain::event::{Fault, ProcessName};
 
@@ -21,12 +23,12 @@ use crate::load;
 pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Option<Witness> {
     let context = StrikeContext { history, strike: history.strikes.last()?, jobs: history.jobs(), strike_try };
     Some(match planned {
-        StrikePlan::JobFailure(_) if context.has_unnamed_retry() => Witness::Missed(IntendedSituation::NamedRetry),
-        StrikePlan::JobFailure(JobFailure::ErrorBeforePaying | JobFailure::ErrorAfterPaying) => {
+        StrikePlan::JobFailure(..) if context.has_unnamed_retry() => Witness::Missed(IntendedSituation::NamedRetry),
+        StrikePlan::JobFailure(JobFailure::ErrorBeforePaying | JobFailure::ErrorAfterPaying, _) => {
             seen_if(history.bank_failed_ms >= Some(context.strike.at_ms), IntendedSituation::BankFailed)
         }
-        StrikePlan::JobFailure(JobFailure::KillBeforePaying | JobFailure::KillAfterPaying)
-        | StrikePlan::OutageInJob(_)
+        StrikePlan::JobFailure(JobFailure::KillBeforePaying | JobFailure::KillAfterPaying, _)
+        | StrikePlan::OutageInJob(..)
         | StrikePlan::RollingRestart
         | StrikePlan::RestartStore(_)
         | StrikePlan::FailOver(_) => {
@@ -62,7 +64,7 @@ pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Opti
 
 /// What the user can change so that a strike brings this about.
 pub(crate) fn remedy(history: &History, strike: &LoggedStrike, situation: IntendedSituation) -> &'static str {
-    let has_given_up = history.jobs().iter().any(|job| job.tick_ms == strike.tick_ms && !job.is_complete);
+    let has_given_up = history.jobs_of_ticks(strike.tick_ms..=strike.tick_ms).iter().any(|job| !job.is_complete);
     match situation {
         IntendedSituation::InJob | IntendedSituation::BankFailed if has_given_up => {
             "Remove any timeout from the job's request, so that the bank can hold it."
@@ -92,7 +94,7 @@ pub(crate) fn remedy(history: &History, strike: &LoggedStrike, situation: Intend
 
 /// When the last job of a tick has ended, and whose it was. `None` if none has begun, or one is still running.
 pub fn finished(history: &History, tick_ms: i64) -> Option<(i64, &str)> {
-    let jobs = history.jobs().into_iter().filter(|job| job.tick_ms == tick_ms);
+    let jobs = history.jobs_of_ticks(tick_ms..=tick_ms).into_iter();
     let ends: Option<Vec<_>> = jobs.map(|job| Some((job.ended_ms?, job.replica))).collect();
     ends?.into_iter().max()
 }
@@ -109,21 +111,32 @@ pub fn released_ms(history: &History, replica: &str, tick_ms: i64, ended_ms: i64
 /// How long after its tick the job began while nothing disturbed it.
 pub fn usual_delay_ms(history: &History) -> i64 {
     let struck_ms = history.strikes.first().map_or(i64::MAX, |strike| strike.at_ms);
-    history.jobs().iter().rfind(|job| job.began_ms < struck_ms).map_or(0, |job| job.began_ms - job.tick_ms)
+    let jobs = history.jobs_of_ticks(..=struck_ms);
+    let Some(last) = jobs.iter().rfind(|job| job.began_ms < struck_ms) else { return 0 };
+
+    // A tick with several items begins with the first.
+    let first = jobs.iter().find(|job| job.tick_ms == last.tick_ms && history.names_items()).unwrap_or(last);
+    first.began_ms - first.tick_ms
 }
 
 /// When a job began that took up this tick, or an item of it, again.
 pub fn retries_ms(history: &History, tick_ms: i64) -> Vec<i64> {
-    let mut jobs = history.jobs();
-    jobs.retain(|job| job.tick_ms == tick_ms);
     let work_ms = history.profile.work_ms();
     let is_retry_of = |job: &JobExecution, earlier: &JobExecution| {
         // Another replica's timer is only a moment behind.
-        let is_after =
-            earlier.ended_ms.is_some_and(|ms| ms <= job.began_ms) || job.began_ms > earlier.began_ms + work_ms;
-        earlier.seq < job.seq && earlier.item == job.item && is_after
+        earlier.ended_ms.is_some_and(|ms| ms <= job.began_ms) || job.began_ms > earlier.began_ms + work_ms
     };
-    jobs.iter().filter(|job| jobs.iter().any(|earlier| is_retry_of(job, earlier))).map(|job| job.began_ms).collect()
+
+    let mut earlier_by_item: BTreeMap<Option<&str>, Vec<JobExecution>> = BTreeMap::new();
+    let mut retries_ms = Vec::new();
+    for job in history.jobs_of_ticks(tick_ms..=tick_ms) {
+        let earlier_jobs = earlier_by_item.entry(job.item).or_default();
+        if earlier_jobs.iter().any(|earlier| is_retry_of(&job, earlier)) {
+            retries_ms.push(job.began_ms);
+        }
+        earlier_jobs.push(job);
+    }
+    retries_ms
 }
 
 fn seen_if(was_seen: bool, situation: IntendedSituation) -> Witness {

@@ -66,10 +66,10 @@ fn a_rare_stop_is_reported_after_an_everyday_bug() {
     let told = sentences(
         &[(Trial::StoreEmptied, stop), (Trial::LateTimer, repeated(Trial::LateTimer, 22.0).verdict())].into(),
     );
-    assert!(told[4].contains("stopped under store-emptied") && !told.concat().contains("missed a tick"), "{told:?}");
-    assert!(told[2].starts_with("Change this first") && told[2].ends_with("under late-timer."), "{told:?}");
+    assert!(!told.concat().contains("missed a tick"), "{told:?}");
+    assert!(told[1].starts_with("Change this first") && told[1].ends_with("under late-timer."), "{told:?}");
     assert!(
-        told[3].starts_with("After that") && told[3].contains("under store-emptied. Since the store lost data"),
+        told[2].starts_with("After that") && told[2].contains("under store-emptied. Since the store lost data"),
         "{told:?}"
     );
 }
@@ -210,10 +210,7 @@ fn repeats_are_endless_only_if_they_last_to_the_end() {
         let ticks = if is_endless { &TICKS[..] } else { &TICKS[..5] };
         named(Trial::KillAfterEffect, &[]).strike(20.0, Strike::InJob, "A").on_time(ticks).clone()
     };
-    assert_eq!(
-        [true, false].map(|is| advice_text(Trial::KillAfterEffect, &with(is)).contains("never ended")),
-        [true, false]
-    );
+    assert_eq!([true, false].map(|is| with(is).verdict().sentences.concat().contains("never ended")), [true, false]);
     assert_eq!(with(true).verdict().first_cause, None);
     let always = [(Trial::Healthy, repeated(Trial::Healthy, 20.1).verdict()), (Trial::Pause, with(true).verdict())];
     let mut always = always.into();
@@ -352,10 +349,9 @@ fn a_double_payment_in_a_deployment_goes_first_even_without_a_cause() {
         &[(Trial::StoreRestart, stop), (Trial::RollingRestart, twice), (Trial::Cut, named(Trial::Cut, &[]).verdict())]
             .into(),
     );
-    assert_eq!(told[0], "The job passed 1 of 3 runs: cut.");
-    assert!(told[1].contains("under rolling-restart") && told[1].contains("paid twice, by A and B"), "{told:?}");
+    assert!(told[0].contains("under rolling-restart") && told[0].contains("paid twice, by A and B"), "{told:?}");
     assert!(
-        told[3].starts_with("After that") && told[3].contains("under store-restart. All replicas are up"),
+        told[2].starts_with("After that") && told[2].contains("under store-restart. All replicas are up"),
         "{told:?}"
     );
 }
@@ -383,7 +379,7 @@ fn a_job_that_sends_a_key_is_not_told_to_send_one() {
 fn thorough_is_named_only_where_it_would_add_something() {
     let is_named = |store, trial| {
         let profile = Profile { store: StoreSet::of(store), ..PROFILE };
-        AppAdvice::of(&[(trial, named(trial, &[]).verdict())].into(), &profile, 2, "")
+        AppAdvice::of(&[(trial, named(trial, &[]).verdict())].into(), &profile, 2, Requirement::Default, "")
             .notes
             .concat()
             .contains("--thorough")

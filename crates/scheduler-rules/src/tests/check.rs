@@ -133,3 +133,35 @@ fn a_lock_that_outlasts_the_period_is_not_taken_for_another_period() {
         assert_report_has(Trial::Healthy, log.verdict(), &[label, "At 00:00:20, nobody got the lock", "still stands"]);
     }
 }
+
+#[test]
+fn a_request_that_failed_before_the_refusals_is_quoted() {
+    let mut log = LogBuilder::up(PROFILE, Trial::Healthy);
+    log.request(10.0, "A", "insert into locks values ('mail')").reply("error: no such table");
+    for (at_s, reply) in [(10.0, "error: no such table"), (20.0, "UPDATE 0"), (30.0, "UPDATE 0")] {
+        log.request(at_s, "A", "update locks set until = 1").reply(reply);
+    }
+    assert_report_has(
+        Trial::Healthy,
+        AppVerdict::of(&log.until(36.0)),
+        &["never paid", "`insert into locks", "FAILED"],
+    );
+}
+
+#[test]
+fn a_leader_that_runs_no_job_is_a_finding_but_a_claim_of_each_tick_is_not() {
+    let mut leader = LogBuilder::up(PROFILE, Trial::Healthy);
+    for at_s in (2..36).map(f64::from) {
+        leader.request(at_s, "A", "update peers set node = $1 -- web").reply("UPDATE 1");
+        leader.request(at_s, "A", "update peers set node = $1 -- worker").reply("UPDATE 0");
+    }
+    let parts = ["never paid", "kept the lock all the time", "-- worker`, and got `UPDATE 0`"];
+    assert_report_has(Trial::Healthy, AppVerdict::of(&leader.until(36.0)), &parts);
+
+    let mut claims = LogBuilder::up(PROFILE, Trial::Healthy);
+    for at_s in [10.0, 20.0, 30.0] {
+        claims.request(at_s, "A", &format!("SET ran:{at_s} A NX")).reply("OK");
+        claims.request(at_s, "B", &format!("SET ran:{at_s} B NX")).reply("(nil)");
+    }
+    assert_flaw(&claims.until(36.0), "never calls the job");
+}

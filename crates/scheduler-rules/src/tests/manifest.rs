@@ -21,6 +21,15 @@ fn the_manifest_forgives_the_same_typos_as_a_scenario() {
 }
 
 #[test]
+fn a_poller_needs_no_period_and_gets_two_of_its_intervals_for_each_item() {
+    for (settings, period_s) in [("", 6), ("period_s = 1", 6), ("period_s = 5\naligned = false", 10)] {
+        let text = PLAIN.replace("period_s = 10", &format!("enqueue = 'sh add.sh'\n{settings}"));
+        let profile = Manifest::parse(&text).unwrap().profile;
+        assert_eq!((profile.period_s.get(), profile.is_poller, profile.is_aligned), (period_s, true, true));
+    }
+}
+
+#[test]
 fn an_argument_may_have_the_name_of_a_shell_command() {
     assert!(Manifest::parse(&PLAIN.replace("'my app.sh'", "app.sh --mode source")).is_ok());
 }
@@ -44,6 +53,13 @@ fn a_mistake_gets_its_line_and_its_correction() {
         ("\"redis\"", "['redis', 'none']", ["aegis.toml:1:", "`none` cannot stand beside"]),
         ("10", "10\n[other_store]", ["`store` does not name it", "[other_store] needs `run`"]),
         ("10", "10\nstart_s = 901", ["aegis.toml:4:", "1 to 900"]),
+        ("10", "10\npromise = 'exactly once'", ["aegis.toml:4:", "did you mean `exactly-once`"]),
+        ("10", "10\nenqueue = 'add'\nitems = ['a']", ["aegis.toml:5:", "leave `items` out"]),
+        (
+            "10",
+            &format!("10\nitems = {:?}", Vec::from_iter((0..1001).map(|n| n.to_string()))),
+            ["1001", "at most 1000"],
+        ),
         ("10", "10\nitems = 2", ["must list names", "items = ["]),
         ("10", "10\nitems = ['a', 'a', '']", ["lists \"a\" twice", "cannot be the name of an item"]),
         ("10", "10\n[other_store]\nstart_s = 5", ["aegis.toml:5:", "must stand above"]),

@@ -2,9 +2,12 @@
 
 mod advice;
 mod check;
+mod items;
 mod manifest;
+mod owner;
 mod releases;
 mod report;
+mod requirement;
 mod spellings;
 mod ticks;
 mod unexplained;
@@ -30,18 +33,14 @@ use domain::test_log;
 
 use crate::advice::AppAdvice;
 use crate::history::History;
+use crate::requirement::Requirement;
 use crate::verdict::AppVerdict;
 use crate::version::RULES;
 
 /// When the logs begin: 00:00:00 on some day.
 const START_MS: i64 = 1_798_761_600_000;
 
-pub(crate) const PROFILE: Profile = Profile {
-    store: StoreSet::of(Store::None),
-    period_s: NonZeroU16::new(10).unwrap(),
-    is_aligned: true,
-    recover_s: 30,
-};
+pub(crate) const PROFILE: Profile = Profile::new(StoreSet::of(Store::None), NonZeroU16::new(10).unwrap(), 30);
 
 pub(crate) const UNALIGNED: Profile = Profile { is_aligned: false, ..PROFILE };
 
@@ -182,7 +181,7 @@ impl LogBuilder {
         let mut events = self.events.clone();
         let is_watched = events.iter().any(|(_, _, kind)| *kind == Kind::Application { note: Note::Watching });
         let ticks = (2..).map(|nth| f64::from(nth) * 10.0).take_while(|tick_s| *tick_s <= end_s);
-        for tick_s in ticks.filter(|_| is_watched && self.profile.is_aligned) {
+        for tick_s in ticks.filter(|_| is_watched && self.profile.is_aligned && !self.profile.is_poller) {
             let fired = Kind::SlotFired { slot: slot(tick_s), lock: SCHEDULE.to_owned(), to: Vec::new() };
             events.push((tick_s, Source::Runner, fired));
         }
@@ -296,13 +295,14 @@ fn cut_thrice(missing: &[f64]) -> LogBuilder {
 }
 
 fn sentences(verdicts: &BTreeMap<Trial, AppVerdict>) -> Vec<String> {
-    AppAdvice::of(verdicts, &PROFILE, 2, "").sentences()
+    AppAdvice::of(verdicts, &PROFILE, 2, Requirement::Default, "").sentences()
 }
 
 #[track_caller]
 fn assert_report_has(trial: Trial, verdict: AppVerdict, parts: &[&str]) {
     let own = [verdict.label(), verdict.sentences.join(" "), verdict.remarks.join(" ")].join(" ");
-    let text = own + &sentences(&[(trial, verdict)].into()).join(" ");
+    let verdicts = [(trial, verdict)].into();
+    let text = own + &Requirement::Default.conclusion(&verdicts).text + &sentences(&verdicts).join(" ");
     assert!(parts.iter().all(|part| text.contains(part)), "{parts:?} in {text}");
 }
 

@@ -75,7 +75,7 @@ fn a_report_says_what_was_not_tried() {
     assert_report_has(Trial::Cut, verdict, &["inconclusive", "had not recovered", "Raise `recover_s`"]);
     let verdict =
         without(Trial::Cut, &[]).note(70.0, Note::Untried { strikes: 2, why: UntriedReason::OverCap }).verdict();
-    assert_report_has(Trial::Cut, verdict, &["(2 strikes left out)", "strikes of cut were left out"]);
+    assert_report_has(Trial::Cut, verdict, &["(2 strikes left out)"]);
 
     let verdict = without(Trial::Cut, &[]).job("B", 10.0, 10.0..11.0, JobEnd::Pays).verdict();
     assert_report_has(Trial::Cut, verdict, &["(a repeat during the start)", "repeated while the replicas started"]);
@@ -93,7 +93,11 @@ fn a_replica_that_never_came_back_fails_the_run() {
 
 #[test]
 fn each_item_is_judged_alone_and_skipped_only_if_it_is_due() {
-    assert_report_has(Trial::Pause, with_items(&[], &[], &[]).verdict(), &["Each item of 7 ticks was paid once"]);
+    assert_report_has(
+        Trial::Pause,
+        with_items(&["a", "b"], &[], &[]).verdict(),
+        &["Each item of 7 ticks was paid once"],
+    );
     assert_eq!(with_items(&["a"], &[], &[20.0]).verdict().summary(), "once");
     assert_report_has(Trial::Pause, with_items(&["b"], &[], &[20.0]).verdict(), &["item `b` of 00:00:20 was not run"]);
     assert_eq!(with_items(&["a", "b"], &[20.0], &[20.0]).verdict().skipped, 1);
@@ -184,7 +188,7 @@ proptest! {
 #[test]
 fn a_pass_with_one_replica_begins_with_a_caveat() {
     let verdicts = [(Trial::RollingRestart, named(Trial::RollingRestart, &[]).verdict())].into();
-    assert!(AppAdvice::of(&verdicts, &PROFILE, 1, "").opening[1].contains("`Recreate`"));
+    assert!(AppAdvice::of(&verdicts, &PROFILE, 1, Requirement::Default, "").opening[0].contains("`Recreate`"));
     assert!(!sentences(&verdicts).concat().contains("Recreate"));
 }
 

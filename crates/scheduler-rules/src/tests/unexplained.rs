@@ -67,7 +67,7 @@ fn replicas_that_send_the_same_values_may_use_one_name() {
                 .reply("UPDATE 1");
         }
         log.job("B", 20.0, 20.1..21.1, JobEnd::Pays);
-        let text = assert_states(Trial::Healthy, &log, &["?symptom=twice&process=other ", "share a host name"]);
+        let text = assert_states(Trial::Healthy, &log, &["?symptom=twice&process=other "]);
         assert_eq!(text.contains("both use one name"), is_same);
     }
 }

@@ -173,7 +173,7 @@ fn the_summary_names_the_guarantee_and_the_use_of_a_key_but_no_change_without_a_
         ),
         (
             &[(Trial::Healthy, FindingKind::Once), (Trial::Cut, FindingKind::Inconclusive)],
-            ["exactly once", "nothing about kill", "cut,"],
+            ["exactly once", "nothing about kill", "pause, store-restart"],
         ),
     ] {
         let text = advise(cells);

@@ -8,7 +8,7 @@ use domain::outcome::TickOutcome;
 use super::*;
 use crate::load::Restart;
 use crate::start::{MeasuredStart, UpSignal};
-use crate::strikes::{BeforeTick, JobFailure, ReplicaOutage, StrikePlan, StrikeTry, witness};
+use crate::strikes::{BeforeTick, ItemPlace, JobFailure, ReplicaOutage, StrikePlan, StrikeTry, witness};
 use crate::verdict::AppRunResult;
 
 impl LogBuilder {
@@ -30,7 +30,7 @@ fn struck(strike: Strike, job_s: Range<f64>) -> LogBuilder {
 fn a_fault_that_comes_too_late_or_ends_too_early_has_missed() {
     for (planned, strike, situation, hit, miss) in [
         (
-            StrikePlan::OutageInJob(ReplicaOutage::Paused),
+            StrikePlan::OutageInJob(ReplicaOutage::Paused, ItemPlace::First),
             Strike::InJob,
             IntendedSituation::InJob,
             20.5..25.0,
@@ -68,7 +68,7 @@ fn a_fault_that_comes_too_late_or_ends_too_early_has_missed() {
     let failed = |at_s| {
         struck(Strike::InJob, 20.0..21.0)
             .bank_fails(at_s)
-            .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying), StrikeTry::First)
+            .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying, ItemPlace::First), StrikeTry::First)
     };
     assert_eq!([21.0, 11.0].map(failed), [Seen(IntendedSituation::BankFailed), Missed(IntendedSituation::BankFailed)]);
 }
@@ -168,7 +168,7 @@ fn a_retry_that_relies_on_its_key_must_name_its_tick() {
     let with = |mut log: LogBuilder| {
         log.strike(20.0, Strike::InJob, "A").job("A", 20.0, 20.0..21.0, JobEnd::Pays).bank_fails(21.0);
         log.job("B", 20.0, 24.0..25.0, JobEnd::Refused)
-            .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying), StrikeTry::First)
+            .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying, ItemPlace::First), StrikeTry::First)
     };
     assert_eq!(with(without(Trial::BankErrorAfterPaying, &[20.0])), Missed(IntendedSituation::NamedRetry));
     assert_eq!(with(named(Trial::BankErrorAfterPaying, &[20.0])), Seen(IntendedSituation::BankFailed));

@@ -17,10 +17,13 @@ use super::blame::StrikeBlame;
 use super::findings::{JudgedRun, TickFinding};
 use super::{AppVerdict, FailureCause, FindingKind, IDLE_MACHINE_HINT, causes, unexplained};
 use crate::advice::{self, ONE_REPLICA_NOTE};
-use crate::history::{History, StoreRequest};
-use crate::load;
+use crate::check::Refusals;
+use crate::history::History;
 use crate::strikes::witness;
 use crate::wording::{capitalised, quoted, seconds, tick_label, time_of_day};
+use crate::{items, load};
+
+const MAX_QUOTED_REFUSALS: usize = 3;
 
 const REPEAT_AT_START_NOTE: &str =
     "While the replicas started, a tick was paid more than once. That was before the fault, so it does not count here.";
@@ -33,19 +36,38 @@ pub(super) fn broken_off(run: &JudgedRun, why: &str) -> AppVerdict {
     if run.history.strikes.is_empty() || StrikeBlame::new(run).findings.is_empty() {
         return AppVerdict::inconclusive(why);
     }
-    let mut verdict = verdict(run);
+    let mut verdict = AppVerdict { is_partly_tried: true, ..verdict(run) };
     verdict.sentences.push(format!("The run was broken off after that. {why}"));
     verdict
 }
 
-/// Judges a run whose job never began, because the store `refused` all requests for its lock.
-pub(super) fn never_granted(history: &History, refused: &[&StoreRequest]) -> AppVerdict {
-    let example = refused.last().map(|last| format!(": {} sent {}", last.replica, last.quoted_with_reply()));
-    let mut sentence = format!(
-        "The job never ran. The replicas asked the store once in each period, and it refused all {} requests{}.",
-        refused.len(),
-        example.unwrap_or_default()
-    );
+/// Judges a run whose job never began, because the store kept refusing the requests for its lock.
+pub(super) fn never_granted(history: &History, refusals: &Refusals) -> AppVerdict {
+    let Refusals { refused, holder } = refusals;
+    let mut sentence = match holder {
+        Some(grant) => format!(
+            "The job never ran. One process of {} kept the lock all the time, but ran no job: it sent {}. The store \
+             refused all {} requests of the others.",
+            grant.replica,
+            grant.quoted_with_reply(),
+            refused.len()
+        ),
+        None => format!(
+            "The job never ran. The replicas asked the store once in each period, and it refused all {} requests.",
+            refused.len()
+        ),
+    };
+
+    // Each process sends its own name, and the one that has the schedule may be any of them.
+    let mut texts = BTreeSet::new();
+    let examples = refused.iter().rev().filter(|request| texts.insert(&request.text));
+    for request in examples.take(if holder.is_some() { MAX_QUOTED_REFUSALS } else { 1 }) {
+        sentence += &format!(" {}.", request.in_words());
+    }
+    if let Some(failed) = history.requests.iter().find(|request| request.has_failed()) {
+        sentence +=
+            &format!(" The first request that failed was at {}: {}.", time_of_day(failed.at_ms), failed.in_words());
+    }
     if let Some(line) = &history.last_output {
         sentence += &format!(" The last line of output was {}.", quoted(line));
     }
@@ -77,7 +99,7 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
     let mut verdict = AppVerdict {
         ticks: run.results.clone(),
         worst_tick: blame.findings.first().map(|finding| finding.tick_ms).or(first.tick_ms),
-        skipped: count_ticks(blame.findings.iter().filter(|finding| finding.kind == FindingKind::Skipped)),
+        skipped: count_ticks(blame.findings.iter().filter(|finding| run.is_skipped_tick(finding))),
         refused: run.ignored_repeats().count(),
         sends_idempotency_key: run.jobs.iter().any(|job| job.has_idempotency_key),
         is_by_arrival: run.jobs.iter().any(|job| job.naming == TickNaming::Arrival),
@@ -90,13 +112,15 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
         causes: causes.keys().copied().collect(),
         first_cause: causes::first_to_remove(run, &blame.findings, &causes),
         lock: kind_of_lock(run),
+        has_unknown_items: items::are_unknown(history),
         ..AppVerdict::default()
     };
     for same_kind in blame.findings.chunk_by(|one, other| one.kind == other.kind) {
         verdict = verdict.with_finding(same_kind[0].kind, describe_findings(run, &blame, same_kind, strikes.len()));
     }
     if verdict.kinds.is_empty() {
-        verdict = verdict.with_finding(FindingKind::Once, all_paid_sentence(run, &blame));
+        let sentence = all_paid_sentence(run, &blame, &verdict);
+        verdict = verdict.with_finding(FindingKind::Once, sentence);
     }
     verdict.strikes = strikes;
     if verdict.has(FindingKind::Gone) {
@@ -113,6 +137,7 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
                 causes::releases::always_wrong_release(run).map(|evidence| format!("{WRONG_RELEASE_NOTE} {evidence}"));
         }
     } else {
+        verdict.is_partly_tried = inconclusive_verdict(history, &blame).is_some();
         verdict.evidence = match verdict.first_cause {
             Some(cause) => causes.remove(&cause),
             None => blame.findings.first().and_then(|worst| unexplained::facts(run, worst, blame.strike_of(worst))),
@@ -171,6 +196,9 @@ fn inconclusive_verdict(history: &History, blame: &StrikeBlame) -> Option<AppVer
             Some(load) => under_load(&missed, &load),
             None => AppVerdict::inconclusive(format!("{missed} {}", witness::remedy(history, strike, situation))),
         });
+    }
+    if history.profile.is_poller && !history.gets_items(history.now_ms) {
+        return Some(AppVerdict::inconclusive("No item came to harm, but `enqueue` added none at the end of the run."));
     }
     if let Some(tick_ms) = blame.dropped_in_race_ms {
         return Some(AppVerdict::inconclusive(format!(
@@ -236,15 +264,23 @@ fn describe_findings(run: &JudgedRun, blame: &StrikeBlame, same_kind: &[TickFind
         FindingKind::Late => "late",
         _ => return text,
     };
-    let unit =
-        if count_ticks(same_kind) < same_kind.len() || !run.history.due_items.is_empty() { "items" } else { "ticks" };
+    let unit = if run.history.names_items() { "items" } else { "ticks" };
     if same_kind.len() > 1 { format!("{text} In all, {} {unit} were {harm}.", same_kind.len()) } else { text }
 }
 
-fn all_paid_sentence(run: &JudgedRun, blame: &StrikeBlame) -> String {
+fn all_paid_sentence(run: &JudgedRun, blame: &StrikeBlame, verdict: &AppVerdict) -> String {
     if blame.also_in_baseline.iter().any(|finding| !finding.kind.is_good()) {
         return "No disturbed request did harm of its own.".to_owned();
     }
+    if run.history.profile.is_poller {
+        return format!("Each of {} items was paid once.", run.results.len());
+    }
+    if verdict.has_unknown_items {
+        return "No payment was repeated. Aegis could not judge whether a tick was complete, because it did not know \
+                which items were due."
+            .to_owned();
+    }
+
     let ticks: BTreeSet<i64> = run.results.iter().map(|result| result.slot.fire_ms).collect();
     let has_items = run.results.iter().any(|result| item::of_slot(&result.slot).is_some());
     format!("Each {}of {} ticks was paid once.", if has_items { "item " } else { "" }, ticks.len())
@@ -291,9 +327,13 @@ fn summary(run: &JudgedRun, verdict: &AppVerdict) -> Summary {
         (TickNote::BothRan, run.results.iter().any(|tick| tick.notes.contains(&TickNote::BothRan))),
         (TickNote::RepeatIgnored, verdict.refused > 0),
         (TickNote::TicksOverlap, run.overlapping_ticks().is_some()),
-        (TickNote::TicksSkipped, verdict.has(FindingKind::Skipped) || verdict.has(FindingKind::Gap)),
+        (TickNote::TicksSkipped, verdict.skipped > 0 || verdict.has(FindingKind::Gap)),
     ];
     let notes = notes.into_iter().filter(|(_, applies)| *applies).map(|(note, _)| note).collect();
+
+    if run.history.profile.is_poller {
+        return Summary::single(outcome, notes);
+    }
 
     // A tick has the outcome of its worst item.
     let mut ticks: BTreeMap<i64, Option<TickOutcome>> = BTreeMap::new();

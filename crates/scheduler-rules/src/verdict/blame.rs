@@ -103,14 +103,13 @@ impl<'a> StrikeBlame<'a> {
         let history = self.run.history;
         let period_ms = history.profile.period_ms();
         let tick_ms = finding.tick_ms;
-        let is_held = |strike: &LoggedStrike| {
-            strike.tick_ms == tick_ms && matches!(strike.kind, Strike::InJob | Strike::LateRetry)
-        };
+        let is_held = |strike: &LoggedStrike| strike.tick_ms == tick_ms && strike.kind.holds_job();
         let due_ms = match finding.kind {
             FindingKind::Twice => return load::starvation(history, tick_ms, finding.at_ms),
             FindingKind::Gone => return load::slow_restart(history, history.strikes.last()?.at_ms, finding.at_ms),
             // The lab itself has broken this job off, or delayed it.
             FindingKind::Lost | FindingKind::Late if history.strikes.iter().any(is_held) => return None,
+            FindingKind::Skipped if history.names_items() && history.strikes.iter().any(is_held) => return None,
             FindingKind::Lost | FindingKind::Late | FindingKind::Skipped => tick_ms,
             FindingKind::Gap => tick_ms + period_ms,
             // Load explains a stop only if it has lasted to the end.

@@ -117,6 +117,29 @@ pub enum FailureCause {
 }
 
 impl FailureCause {
+    /// Whether its evidence or its remedy makes sense only for a job that has ticks.
+    fn needs_ticks(self) -> bool {
+        use FailureCause::*;
+        matches!(
+            self,
+            StillLocked
+                | SeveralPayments
+                | OtherLock
+                | OwnInterval
+                | CurrentTime
+                | CatchUp
+                | FinishedTick
+                | OtherSlot
+                | UnknownItem
+                | PartlyPaid
+                | BothYielded
+                | IntervalFromStart
+                | NoHandover
+                | NotMadeUp
+                | TicksOverlap
+        )
+    }
+
     pub(crate) fn is_wrong_release(self) -> bool {
         matches!(
             self,
@@ -143,6 +166,7 @@ pub(super) fn find_all(run: &JudgedRun, findings: &[TickFinding]) -> BTreeMap<Fa
         causes.entry(cause).or_insert(sentence);
     }
     causes.extend(repeats::keys_differ(run, findings));
+    causes.retain(|cause, _| !(run.history.profile.is_poller && cause.needs_ticks()));
     causes
 }
 

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use domain::application::Trial;
-use domain::ids::Slot;
+use domain::ids::{AttemptId, Slot};
 use domain::item;
 use domain::outcome::{TickOutcome, TickResult};
 
@@ -21,7 +21,7 @@ use super::FindingKind;
 use crate::history::{History, JobExecution, PaymentRecord, StoreRequest};
 use crate::holds::{self, LockHold};
 use crate::strikes::EARLY_MS;
-use crate::wording::{join_with_and, seconds, tick_label, time_of_day};
+use crate::wording::{join_with_and, quoted, seconds, tick_label, time_of_day};
 
 /// A job that polls may begin up to this long after its tick without a mention.
 const USUAL_DELAY_MS: i64 = 1500;
@@ -47,6 +47,12 @@ pub(super) struct JudgedRun<'a> {
     /// The earliest tick whose first job came after judging began.
     pub first_tick_ms: Option<i64>,
     overlaps: Vec<domain::judge::Finding>,
+    /// Indices into `jobs`. A run can have tens of thousands of jobs, so nothing searches them for each item.
+    job_by_attempt: BTreeMap<&'a AttemptId, usize>,
+    first_job_by_tick_and_item: BTreeMap<(i64, Option<&'a str>), usize>,
+    first_job_by_tick: BTreeMap<i64, usize>,
+    /// The items that a job has named when it began.
+    begun_items: BTreeSet<&'a str>,
 }
 
 impl<'a> JudgedRun<'a> {
@@ -69,15 +75,25 @@ impl<'a> JudgedRun<'a> {
         let until_ms = stopped_at.unwrap_or(history.now_ms - history.profile.period_ms());
         let mut judged = history.judged();
         judged.ticks.retain(|tick| {
-            if tick.payments.is_empty() {
+            if history.profile.is_poller && item::of_slot(&tick.slot).is_none() {
+                // A poller's job may begin, and find no item.
+                false
+            } else if tick.payments.is_empty() {
                 tick.slot.fire_ms < until_ms
             } else {
                 judged_ticks.contains(&tick.slot.fire_ms)
             }
         });
+
+        // Of equal keys the last one stays, so the jobs are read backwards.
+        let indexed_jobs = || jobs.iter().enumerate().rev();
         JudgedRun {
             history,
             judging_began_ms,
+            job_by_attempt: indexed_jobs().map(|(index, job)| (job.attempt, index)).collect(),
+            first_job_by_tick_and_item: indexed_jobs().map(|(index, job)| ((job.tick_ms, job.item), index)).collect(),
+            first_job_by_tick: indexed_jobs().map(|(index, job)| (job.tick_ms, index)).collect(),
+            begun_items: jobs.iter().filter_map(|job| job.item).collect(),
             jobs,
             holds: holds::all(history),
             results: judged.ticks,
@@ -176,8 +192,8 @@ impl<'a> JudgedRun<'a> {
             let [payment] = &result.payments[..] else { continue };
             if result.outcome == Some(TickOutcome::Late) {
                 delays_ms.push(i64::try_from(payment.delay_ms).unwrap_or(i64::MAX));
-            } else if let Some(job) = self.jobs.iter().find(|job| job.tick_ms == result.slot.fire_ms) {
-                delays_ms.push(job.began_ms - job.tick_ms);
+            } else if let Some(&index) = self.first_job_by_tick.get(&result.slot.fire_ms) {
+                delays_ms.push(self.jobs[index].began_ms - result.slot.fire_ms);
             }
         }
         if !profile.is_aligned {
@@ -215,15 +231,14 @@ impl<'a> JudgedRun<'a> {
     }
 
     pub fn job_of(&self, payment: &PaymentRecord) -> Option<&JobExecution<'a>> {
-        self.jobs.iter().find(|job| *job.attempt == payment.attempt)
+        self.jobs.get(*self.job_by_attempt.get(&payment.attempt)?)
     }
 
     /// The repeats that the bank ignored because of their idempotency key.
     pub fn ignored_repeats(&self) -> impl Iterator<Item = &'a PaymentRecord> {
         let history = self.history;
-        let is_paid =
-            move |refusal: &PaymentRecord| history.payments.iter().any(|payment| payment.slot == refusal.slot);
-        history.refusals.iter().filter(move |refusal| refusal.at_ms >= self.judging_began_ms && is_paid(refusal))
+        let recent = history.refusals.iter().filter(move |refusal| refusal.at_ms >= self.judging_began_ms);
+        recent.filter(move |refusal| history.is_paid(&refusal.slot))
     }
 
     fn twice_findings(&self) -> impl Iterator<Item = TickFinding> {
@@ -237,9 +252,14 @@ impl<'a> JudgedRun<'a> {
 
     /// A job without an item has also begun the items of its tick, if jobs name them only when they pay.
     fn begun_by(&self, slot: &Slot) -> Option<&JobExecution<'a>> {
-        let item = item::of_slot(slot);
-        let item = item.filter(|_| self.jobs.iter().any(|job| job.item == item));
-        self.jobs.iter().find(|job| job.tick_ms == slot.fire_ms && job.item == item)
+        let item = item::of_slot(slot).filter(|item| self.begun_items.contains(item));
+        self.jobs.get(*self.first_job_by_tick_and_item.get(&(slot.fire_ms, item))?)
+    }
+
+    /// Whether no job began for the tick of this finding. A job that leaves out items has not skipped its tick.
+    pub fn is_skipped_tick(&self, finding: &TickFinding) -> bool {
+        let is_untouched = !self.history.names_items() || !self.first_job_by_tick.contains_key(&finding.tick_ms);
+        finding.kind == FindingKind::Skipped && is_untouched && !self.history.profile.is_poller
     }
 
     fn unpaid_findings(&self) -> impl Iterator<Item = TickFinding> {
@@ -266,12 +286,17 @@ impl<'a> JudgedRun<'a> {
         }
         let began: Vec<i64> = self.jobs.iter().map(|job| job.began_ms).collect();
         let mut gaps = self.gaps_between(&began, "no job began");
-        for due in &self.history.due_items {
-            let paid = self.history.payments.iter().filter(|payment| item::of_slot(&payment.slot) == Some(due));
-            let ends = began.first().into_iter().chain(began.last()).copied();
-            let times: BTreeSet<i64> =
-                paid.filter_map(|payment| Some(self.job_of(payment)?.began_ms)).chain(ends).collect();
-            gaps.extend(self.gaps_between(&Vec::from_iter(times), &format!("the item `{due}` was not paid")));
+
+        let ends = BTreeSet::from_iter(began.first().into_iter().chain(began.last()).copied());
+        let mut times_by_item: BTreeMap<&str, BTreeSet<i64>> =
+            self.history.due_items.iter().map(|due| (due.as_str(), ends.clone())).collect();
+        for payment in &self.history.payments {
+            if let Some(times) = item::of_slot(&payment.slot).and_then(|name| times_by_item.get_mut(name)) {
+                times.extend(self.job_of(payment).map(|job| job.began_ms));
+            }
+        }
+        for (due, times) in times_by_item {
+            gaps.extend(self.gaps_between(&Vec::from_iter(times), &format!("the item {} was not paid", quoted(due))));
         }
         gaps
     }
@@ -322,10 +347,17 @@ impl<'a> JudgedRun<'a> {
 
     /// Overlaps of different ticks count only under `long-job`. Other faults hold the job for long, and so cause them.
     pub fn overlapping_ticks(&self) -> Option<(&JobExecution<'a>, &JobExecution<'a>)> {
+        // Such jobs share the work on purpose, and only the payments of each item count.
+        let profile = &self.history.profile;
+        let shares_items = profile.is_poller || (profile.promise.is_some() && self.history.names_items());
+        if self.history.trial != Trial::LongJob || shares_items {
+            return None;
+        }
+
         let pays_by_rows = self.history.pays_by_rows();
         let is_rolled_back = |job: &JobExecution| pays_by_rows && !job.has_paid();
         let mut pairs = self.overlapping_jobs().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
-        pairs.find(|(one, other)| one.tick_ms != other.tick_ms).filter(|_| self.history.trial == Trial::LongJob)
+        pairs.find(|(one, other)| one.tick_ms != other.tick_ms)
     }
 
     fn cross_tick_overlap_finding(&self) -> Option<TickFinding> {

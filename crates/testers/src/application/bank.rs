@@ -138,6 +138,7 @@ impl AppBank {
     async fn effect(&self, job: usize, call: CallParameters) -> Result<&'static str, CallError> {
         let sent_us = now_us();
         self.state.lock().resume(job);
+        self.state.lock().move_to_item(job, call.item.as_deref(), now_ms())?;
         self.hold_if_at_breakpoint(job, HoldPoint::BeforePayment).await?;
         let answer = self.state.lock().effect(job, call)?;
         let text = if answer == EffectAnswer::Accepted { "paid\n" } else { "paid before\n" };
@@ -224,13 +225,15 @@ async fn handle(State(bank): State<Arc<AppBank>>, method: Method, uri: Uri, head
     let status = match call_error {
         CallError::Over => StatusCode::GONE,
         CallError::Failed => StatusCode::INTERNAL_SERVER_ERROR,
-        CallError::TooMany(_) => StatusCode::TOO_MANY_REQUESTS,
+        CallError::TooMany(_) | CallError::TooManyItems => StatusCode::TOO_MANY_REQUESTS,
         CallError::Slot { .. } | CallError::Request(_) => StatusCode::BAD_REQUEST,
     };
     if let Some(app_problem) = call_error.app_problem() {
         let request = shortened(&format!("{method} {}", uri.path()), 100);
         let blame = match call_error {
-            CallError::Slot { error: SlotError::InFuture(_), .. } | CallError::TooMany(_) => "",
+            CallError::Slot { error: SlotError::InFuture(_), .. } | CallError::TooMany(_) | CallError::TooManyItems => {
+                ""
+            }
             _ => "The application calls the job wrongly. ",
         };
         bank.state.lock().log_app_problem(app_problem, format!("{blame}The bank refused {request}: {call_error}."));
@@ -251,8 +254,7 @@ mod tests {
 
     #[tokio::test]
     async fn no_answer_leaves_its_connection_open() {
-        let profile =
-            Profile { store: StoreSet::of(Store::None), period_s: NonZeroU16::MIN, is_aligned: true, recover_s: 3 };
+        let profile = Profile::new(StoreSet::of(Store::None), NonZeroU16::MIN, 3);
         let (bank, _server) = AppBank::start(Recorder::default(), profile, Trial::Healthy).await.unwrap();
         bank.state.lock().register_replica("A", 1);
         for (path, status) in [("run", 303), ("jobs/0/effect/onward", 303), ("jobs/0/end", 200), ("wrong", 400)] {

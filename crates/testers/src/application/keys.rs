@@ -50,7 +50,7 @@ impl EarlierUse {
             ),
             EarlierUse::OtherItem => Some(
                 "Two items had the same idempotency key, so the bank refused the later one. Make the key from the \
-                 item and the planned time of the tick.",
+                 item, and from the planned time of the tick if there is one.",
             ),
         }
     }

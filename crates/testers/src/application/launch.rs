@@ -14,7 +14,7 @@ use engine::text::shortened;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Io, Process, Spawn, Warden, WardenError};
 use parking_lot::Mutex;
-use scheduler_rules::manifest::{STORE_FOLDER, STORE_PORT};
+use scheduler_rules::manifest::{ITEM, STORE_FOLDER, STORE_PORT};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::unix::pipe;
 use tokio::time::sleep;
@@ -39,6 +39,8 @@ pub(super) enum LaunchError {
     /// The program has started, but has not done what it should.
     #[error("{0}")]
     Failed(String),
+    #[error("cannot get its addresses: {0}")]
+    Lab(String),
     #[error(transparent)]
     Warden(#[from] WardenError),
 }
@@ -74,10 +76,11 @@ pub(super) fn variables(
     variables.map(|(name, value)| (name.to_owned(), value)).into()
 }
 
-/// Fills in the folder and the port of the application's own store, which servers and clients take as arguments.
-fn expand_store_variables(argument: &str, variables: &[(String, String)]) -> String {
-    let store_variables = variables.iter().filter(|(name, _)| [STORE_FOLDER, STORE_PORT].contains(&name.as_str()));
-    store_variables.fold(argument.to_owned(), |text, (name, value)| {
+/// Fills in the folder and the port of the application's own store, which servers and clients take as arguments, and
+/// the id for `enqueue`.
+fn expand_variables(argument: &str, variables: &[(String, String)]) -> String {
+    let known = variables.iter().filter(|(name, _)| [STORE_FOLDER, STORE_PORT, ITEM].contains(&name.as_str()));
+    known.fold(argument.to_owned(), |text, (name, value)| {
         text.replace(&format!("${{{name}}}"), value).replace(&format!("${name}"), value)
     })
 }
@@ -106,7 +109,7 @@ pub(super) async fn launch(
     let reader = pipe::Receiver::from_owned_fd(OwnedFd::from(reader)).map_err(WardenError::Io)?;
     let spawn = Spawn {
         program: if command.contains('/') { program.folder.join(command) } else { PathBuf::from(command) },
-        args: program.args.iter().map(|argument| expand_store_variables(argument, variables)).collect(),
+        args: program.args.iter().map(|argument| expand_variables(argument, variables)).collect(),
         env: [&program.env, variables].concat(),
         folder: program.folder.clone(),
         user: None,

@@ -5,6 +5,8 @@
 //! |---|---|
 //! | `launch`, `port`, `excerpt` | start one process with the addresses of its links and a free port, and read its output |
 //! | `setup` | runs the command `setup`, and gives each run a copy of the stores that it filled |
+//! | `enqueue` | adds the items of a poller |
+//! | `command` | runs either of these two commands to its end |
 //! | `bank_state`, `bank` | the calls of the job: what they mean, and how they arrive by HTTP |
 //! | `keys` | the idempotency keys that the bank has seen |
 //! | `replicas` | starts, restarts, pauses and kills the copies |
@@ -22,6 +24,8 @@
 
 mod bank;
 mod bank_state;
+mod command;
+mod enqueue;
 mod excerpt;
 mod keys;
 mod launch;
@@ -42,7 +46,7 @@ mod watch;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use domain::application::{self, Note, Profile, Trial};
 use domain::catalog::Schedule;
@@ -54,17 +58,21 @@ use engine::protocol::adapter::AdapterProgram;
 use engine::run::ActionError;
 use engine::run::environment::{Environment, RunSpec};
 use engine::run::log::new_run_id;
-use scheduler_rules::check;
+use parking_lot::Mutex;
 pub use scheduler_rules::concurrency::Forecast;
-use scheduler_rules::concurrency::RunEstimate;
+use scheduler_rules::concurrency::{Concurrency, RunEstimate};
 use scheduler_rules::history::History;
+use scheduler_rules::items::TickItems;
 use scheduler_rules::manifest::StoreCommands;
 use scheduler_rules::verdict::{AppVerdict, FindingKind};
 use scheduler_rules::version::RULES;
+use scheduler_rules::{check, owner};
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
 use self::bank::AppBank;
+use self::command::SideCommand;
+use self::enqueue::Enqueuer;
 use self::queue::{AppQueueEntry, AppRunQueue, Cpu, CpuPermit, RunPriority};
 use self::replicas::AppReplicas;
 use self::resources::{ResourceMonitor, ResourceObservations};
@@ -78,6 +86,8 @@ pub struct Application {
     pub name: String,
     pub profile: Profile,
     pub setup: Option<AdapterProgram>,
+    /// Adds one item for a poller.
+    pub enqueue: Option<AdapterProgram>,
     /// A replica is one process of each.
     pub run: Vec<AdapterProgram>,
     pub other_store: Option<StoreCommands<AdapterProgram>>,
@@ -111,6 +121,10 @@ pub struct PreparedApplication {
     healthy_result: OnceCell<FaultResult>,
     /// Cancelled when the run without a fault has ended.
     healthy_run_ended: CancellationToken,
+    /// What that run has measured at its end. The other runs begin with it, unless they have begun before.
+    measured_concurrency: Mutex<Option<Concurrency>>,
+    /// The items that its ticks have had.
+    tick_items: OnceLock<TickItems>,
 }
 
 /// The result of one fault.
@@ -160,6 +174,8 @@ impl Application {
             waits: Waits::default(),
             healthy_result: OnceCell::new(),
             healthy_run_ended: CancellationToken::new(),
+            measured_concurrency: Mutex::default(),
+            tick_items: OnceLock::new(),
         })
     }
 
@@ -172,15 +188,17 @@ impl Application {
         ('A'..='Z').take(self.replicas).map(String::from).collect()
     }
 
-    fn estimate(&self, trial: Trial, start_ms: i64) -> RunEstimate {
+    fn estimate(&self, trial: Trial, items: usize, start_ms: i64) -> RunEstimate {
         let (length, restarts) =
-            script::expected_duration_and_starts(trial, &self.profile, self.replicas, millis(start_ms));
+            script::expected_duration_and_starts(trial, &self.profile, self.replicas, items, millis(start_ms));
         RunEstimate { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
     }
 
-    fn plan(&self, trial: Trial) -> RunSpec {
+    /// The run's log has a schedule for each item that is due, so that it can be judged by itself.
+    fn plan(&self, trial: Trial, learnt: &TickItems) -> RunSpec {
         let every = format!("@every {}s", self.profile.period_s);
-        let items = [None].into_iter().chain(self.items.iter().map(|item| Some(item.as_str())));
+        let due = if self.items.is_empty() { &learnt.due } else { &self.items };
+        let items = [None].into_iter().chain(due.iter().map(|item| Some(item.as_str())));
         let setup = Setup {
             strategy: format!("{}/{}", application::STRATEGY, self.name).into(),
             replicas: self.replica_names(),
@@ -245,9 +263,11 @@ impl PreparedApplication {
         cancel.run_until_cancelled(self.healthy_run_ended.run_until_cancelled(self.queue.opened())).await?;
         let concurrency = self.queue.concurrency()?;
         trials.insert(Trial::Healthy);
-        Some(concurrency.forecast(
-            trials.into_iter().map(|trial| self.application.estimate(trial, concurrency.needs.start.took_ms)).collect(),
-        ))
+        let (items, start_ms) = (self.learnt_items().count, concurrency.needs.start.took_ms);
+        Some(
+            concurrency
+                .forecast(trials.into_iter().map(|trial| self.application.estimate(trial, items, start_ms)).collect()),
+        )
     }
 
     /// Says what the runs that are under way are waiting for.
@@ -257,15 +277,27 @@ impl PreparedApplication {
 
     async fn measure_healthy(&self, cancel: &CancellationToken) -> &FaultResult {
         let healthy = self.healthy_result.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
+
+        self.tick_items.get_or_init(|| healthy.history().map(|history| TickItems::of(&history)).unwrap_or_default());
+        if let Some(concurrency) = self.measured_concurrency.lock().take() {
+            self.queue.open(concurrency);
+        }
         self.healthy_run_ended.cancel();
         healthy
+    }
+
+    /// Empty until the run without a fault has ended.
+    fn learnt_items(&self) -> TickItems {
+        self.tick_items.get().cloned().unwrap_or_default()
     }
 
     /// Repeats the run once if it was broken off, and once alone if load may have decided its result.
     async fn measure_with_retry(&self, trial: Trial, cancel: &CancellationToken) -> FaultResult {
         let priority = match trial {
             Trial::Healthy => RunPriority::Healthy,
-            _ => RunPriority::Fault(Reverse(self.application.estimate(trial, self.application.profile.period_ms()).ms)),
+            _ => RunPriority::Fault(Reverse(
+                self.application.estimate(trial, 0, self.application.profile.period_ms()).ms,
+            )),
         };
         let mut measured = self.measure_once(trial, priority, cancel).await;
         if measured.is_worth_retrying(trial) && !cancel.is_cancelled() {
@@ -290,10 +322,14 @@ impl PreparedApplication {
                 return FaultResult::without_run(AppVerdict::inconclusive(error.to_string()));
             }
         };
-        match History::of(events.iter().map(|event| &**event)) {
-            Some(history) => FaultResult { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events },
-            None => FaultResult::without_run(AppVerdict::inconclusive("The run was broken off.")),
-        }
+
+        // A long log takes a while to judge, and the other runs must keep time meanwhile.
+        let judged = tokio::task::spawn_blocking(move || {
+            let history = History::of(events.iter().map(|event| &**event))?;
+            Some(FaultResult { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events })
+        });
+        let judged = judged.await.ok().flatten();
+        judged.unwrap_or_else(|| FaultResult::without_run(AppVerdict::inconclusive("The run was broken off.")))
     }
 
     /// Plays a run to its end and returns its log, which is empty if the run was cancelled before it began.
@@ -308,7 +344,7 @@ impl PreparedApplication {
         };
         self.waits.set(trial, WaitingFor::Stores);
         let arena = Arc::new(Box::pin(self.stores.arena(&self.lab)).await.map_err(ActionError::arena)?);
-        let plan = self.application.plan(trial);
+        let plan = self.application.plan(trial, &self.learnt_items());
         let env = Box::pin(Environment::in_arena(arena, plan, self.lab.new_reservation(), BTreeMap::new())).await?;
         env.recorder.note(Kind::Application { note: Note::Trial { trial } });
         env.recorder.note(Kind::Application { note: Note::Rules { version: RULES } });
@@ -343,7 +379,8 @@ impl PreparedApplication {
             queue.clone(),
             permit,
         );
-        let script = FaultScript::new(env, application, trial, bank.clone(), replicas.clone())?;
+        let script =
+            FaultScript::new(env, application, trial, self.learnt_items().count, bank.clone(), replicas.clone())?;
         self.waits.set(trial, WaitingFor::Application(script.watch.clone()));
         let mut monitor = ResourceMonitor {
             env,
@@ -351,19 +388,40 @@ impl PreparedApplication {
             bank: &bank,
             replicas: &replicas,
             queue,
+            watch: &script.watch,
             observations: ResourceObservations::default(),
         };
         let names = application.replica_names();
-        let played = tokio::select! {
-            played = Box::pin(script.play(entry)) => played,
-            () = cancel.cancelled() => Ok(EndReason::Interrupted),
-            never = replicas.startup().follow(&replicas, &bank) => match never {},
-            never = load::log_cpu_waits(&replicas, &names, &env.recorder) => match never {},
-            never = monitor.follow(), if trial == Trial::Healthy => match never {},
+        let script_ended = CancellationToken::new();
+        let play = async {
+            let _end_guard = script_ended.drop_guard_ref();
+            tokio::select! {
+                played = Box::pin(script.play(entry)) => played,
+                () = cancel.cancelled() => Ok(EndReason::Interrupted),
+                never = replicas.startup().follow(&replicas, &bank) => match never {},
+                never = load::log_cpu_waits(&replicas, &names, &env.recorder) => match never {},
+                never = monitor.follow(), if trial == Trial::Healthy => match never {},
+            }
         };
+        let enqueue = async {
+            let Some(program) = &application.enqueue else { return };
+            let command = SideCommand { lab, arena: &env.arena, other_store: replicas.other_store(), name: "enqueue" };
+            let (profile, recorder, watch) = (application.profile, &env.recorder, &*script.watch);
+            Enqueuer { command, program, profile, trial, bank: &bank, recorder, watch }.run(&script_ended).await;
+        };
+        let (played, ()) = tokio::join!(Box::pin(play), Box::pin(enqueue));
+
         if trial == Trial::Healthy {
-            monitor.finish().await;
+            let concurrency = monitor.finish().await;
+            *self.measured_concurrency.lock() = concurrency;
         }
+        let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
+        let host_name = host_name.split('.').next().unwrap_or_default();
+        let pids = &monitor.observations.pids;
+        if let Some((problem, text)) = script.watch.inspect(|history| owner::problem(history, pids, host_name)) {
+            bank.state.lock().log_app_problem(problem, text);
+        }
+
         replicas.end().await;
         played
     }

@@ -31,6 +31,10 @@ pub(super) async fn inspect<T: Default + Send + 'static>(roots: Vec<u32>, read: 
 }
 
 impl ProcessTree {
+    pub(super) fn pids(&self) -> Vec<u32> {
+        self.0.clone()
+    }
+
     /// Includes the time of children that have ended.
     pub(super) fn cpu_ms(&self) -> Option<i64> {
         let cpu_ticks = |stat: String| -> Option<i64> {

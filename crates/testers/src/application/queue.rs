@@ -191,7 +191,7 @@ mod tests {
     fn queue(cpu_ms: i64) -> AppRunQueue {
         let queue = AppRunQueue::new(Arc::default(), 1);
         let start = MeasuredStart { took_ms: cpu_ms, signal: UpSignal::Ready };
-        let needs = ResourceNeeds { start, replicas: 2, cpu_ms, bytes: 0, shares_state: false };
+        let needs = ResourceNeeds { start, replicas: 2, cpu_ms, work_share: 0, bytes: 0, shares_state: false };
         queue.open(Concurrency::new(needs, MachineResources { cores: 1, free_bytes: None }, None));
         queue
     }

@@ -7,8 +7,9 @@ use std::time::Duration;
 use domain::application::AppProblem;
 use engine::run::environment::Environment;
 use scheduler_rules::check;
-use scheduler_rules::concurrency::{Concurrency, MachineResources, ResourceNeeds};
+use scheduler_rules::concurrency::{CORE, Concurrency, MachineResources, ResourceNeeds};
 use scheduler_rules::history::History;
+use scheduler_rules::owner::ProcessIds;
 use tokio::time::sleep;
 
 use super::Application;
@@ -18,6 +19,7 @@ use super::probe::{self, ProcessTree};
 use super::queue::{AppRunQueue, cores};
 use super::replicas::AppReplicas;
 use super::startup::monotonic_ms;
+use super::watch::LogWatcher;
 
 /// This is no divisor of a period, so that the samples do not always miss the same moment.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(430);
@@ -30,6 +32,7 @@ pub(super) struct ResourceMonitor<'a> {
     pub bank: &'a AppBank,
     pub replicas: &'a AppReplicas,
     pub queue: &'a AppRunQueue,
+    pub watch: &'a LogWatcher,
     pub observations: ResourceObservations,
 }
 
@@ -40,6 +43,7 @@ pub(super) struct ResourceObservations {
     /// Whether a replica was connected to a store at the newest look. A session can hold a lock without any traffic.
     has_session: bool,
     shares_state: bool,
+    pub pids: ProcessIds,
 }
 
 impl ResourceMonitor<'_> {
@@ -47,6 +51,7 @@ impl ResourceMonitor<'_> {
         loop {
             sleep(SAMPLE_INTERVAL).await;
             self.check_connections().await;
+            self.note_pids().await;
             let starts = self.replicas.startup().inspect(|starts| starts.clone());
             if self.observations.up.is_none()
                 && starts.count() == self.application.replicas
@@ -54,20 +59,23 @@ impl ResourceMonitor<'_> {
             {
                 self.observations.up = Some((monotonic_ms(), probe::inspect(self.pids(), ProcessTree::cpu_ms).await));
             }
-            // One tick is too little to tell. So the other runs wait for as long as the suspicion lasts.
+            // One tick is too little to tell. So the other runs wait for as long as the suspicion lasts. They also wait
+            // if the job names items, because they must know which of them to expect.
             if let Some((up_ms, _)) = self.observations.up
                 && starts.judging_began_ms.is_some()
                 && self.queue.concurrency().is_none()
                 && !self.replicas_agree_without_store(up_ms)
+                && !self.watch.inspect(History::names_items)
+                && let Some(concurrency) = self.concurrency().await
             {
-                self.set_concurrency().await;
+                self.queue.open(concurrency);
             }
         }
     }
 
-    /// Call this when the script has ended, while the replicas still run.
-    pub(super) async fn finish(&mut self) {
-        let Some(judging_began_ms) = self.replicas.startup().inspect(|starts| starts.judging_began_ms) else { return };
+    /// Call this when the script has ended, while the replicas still run. Returns how the other runs may go on.
+    pub(super) async fn finish(&mut self) -> Option<Concurrency> {
+        let judging_began_ms = self.replicas.startup().inspect(|starts| starts.judging_began_ms)?;
         if self.replicas_agree_without_store(judging_began_ms) {
             self.observations.shares_state = true;
             let has_seen_enough = monotonic_ms() - judging_began_ms > self.application.profile.period_ms() * 3 / 2;
@@ -76,8 +84,14 @@ impl ResourceMonitor<'_> {
                 self.bank.state.lock().log_app_problem(AppProblem::SharesSomething, text);
             }
         }
-        if self.queue.concurrency().is_none() {
-            self.set_concurrency().await;
+        self.concurrency().await
+    }
+
+    async fn note_pids(&mut self) {
+        for name in self.application.replica_names() {
+            let roots = self.replicas.pids(&name);
+            let descendants = probe::inspect(roots.clone(), ProcessTree::pids).await;
+            self.observations.pids.entry(name).or_default().extend(roots.into_iter().chain(descendants));
         }
     }
 
@@ -108,22 +122,31 @@ impl ResourceMonitor<'_> {
         if self.application.replicas < 2 || has_traffic || self.observations.has_session {
             return false;
         }
-        let events = self.env.recorder.log().after(0);
-        History::of(events.iter().map(|event| &**event)).is_some_and(|history| check::replicas_agree(&history))
+        self.watch.inspect(check::replicas_agree)
     }
 
-    async fn set_concurrency(&self) {
-        let Some(start) = self.replicas.startup().inspect(|starts| starts.measured()) else { return };
+    async fn concurrency(&self) -> Option<Concurrency> {
+        let start = self.replicas.startup().inspect(|starts| starts.measured())?;
         let replicas = self.application.replicas;
         let cpu_ms =
             self.observations.up.and_then(|(_, cpu_ms)| cpu_ms).map_or(start.took_ms, |all| all / replicas as i64);
         let mut pids = self.pids();
         pids.extend(self.replicas.other_store().and_then(OtherStore::pid));
         let bytes = probe::inspect(pids, ProcessTree::bytes).await;
-        let needs = ResourceNeeds { start, replicas, cpu_ms, bytes, shares_state: self.observations.shares_state };
+        let work_share = self.work_share().await.unwrap_or(0);
+        let needs =
+            ResourceNeeds { start, replicas, cpu_ms, work_share, bytes, shares_state: self.observations.shares_state };
         let machine = MachineResources { cores: cores(), free_bytes: probe::free_bytes() };
         tracing::debug!(?needs, ?machine, "the application's start is measured");
-        self.queue.open(Concurrency::new(needs, machine, self.application.jobs));
+        Some(Concurrency::new(needs, machine, self.application.jobs))
+    }
+
+    /// The share of the CPU that a job with items has used since its replicas were up.
+    async fn work_share(&self) -> Option<u32> {
+        let (up_ms, cpu_at_start_ms) = self.observations.up.filter(|_| self.watch.inspect(History::names_items))?;
+
+        let cpu_ms = probe::inspect(self.pids(), ProcessTree::cpu_ms).await? - cpu_at_start_ms?;
+        u32::try_from(cpu_ms * i64::from(CORE) / (monotonic_ms() - up_ms).max(1)).ok()
     }
 
     fn pids(&self) -> Vec<u32> {

@@ -10,7 +10,7 @@ use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::link::{Links, Upstream};
+use engine::link::Upstream;
 use engine::protocol::adapter::{AdapterProgram, ROLE};
 use engine::run::ActionError;
 use engine::run::environment::Environment;
@@ -19,12 +19,10 @@ use engine::starts::StartPriority;
 use engine::stores::template::copy_tree;
 use engine::stores::{private_folder, with_path};
 use sqlx::{AssertSqlSafe, ConnectOptions};
-use tokio::sync::mpsc;
-use tokio::time::timeout;
 
-use super::launch::{self, DATABASE, LaunchError};
+use super::command::{SideCommand, run_to_end};
+use super::launch::{DATABASE, LaunchError};
 use super::other_store::OtherStore;
-use super::port::ReservedPort;
 use super::{Application, PrepareError};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
@@ -51,7 +49,8 @@ impl PreparedStores {
                 other_store.launch().await.map_err(blame_command("other_store.run"))?;
             }
             if let Some(setup) = &application.setup {
-                run_setup(lab, &arena, other_store.as_ref(), setup).await?;
+                let command = SideCommand { lab, arena: &arena, other_store: other_store.as_ref(), name: SETUP_NAME };
+                command.run(setup, &[], COMMAND_TIMEOUT).await.map_err(blame_command(SETUP_NAME))?;
             }
             if let Some(other_store) = &other_store {
                 other_store.shut_down().await.map_err(blame_command("other_store.run"))?;
@@ -72,7 +71,9 @@ impl PreparedStores {
         private_folder(&folder, None).map_err(LabError::from)?;
         let store = OtherStore::new(lab.warden(), &commands.run, &folder, Recorder::default()).map_err(lab_error)?;
         if let Some(prepare) = &commands.prepare {
-            run_to_end(lab, prepare, &store.variables()).await.map_err(blame_command("other_store.prepare"))?;
+            run_to_end(lab, prepare, &store.variables(), COMMAND_TIMEOUT)
+                .await
+                .map_err(blame_command("other_store.prepare"))?;
         }
         Ok(Some(store))
     }
@@ -156,41 +157,7 @@ fn lab_error(error: impl std::fmt::Display) -> LabError {
 fn blame_command(key: &str) -> impl Fn(LaunchError) -> PrepareError {
     move |error| match error {
         LaunchError::Warden(error) => LabError::from(error).into(),
+        LaunchError::Lab(error) => lab_error(error).into(),
         error => PrepareError::Setup(format!("`{key}` {error}")),
-    }
-}
-
-async fn run_setup(
-    lab: &Lab,
-    arena: &Arena,
-    other_store: Option<&OtherStore>,
-    setup: &AdapterProgram,
-) -> Result<(), PrepareError> {
-    // There is no bank yet, so its link refuses every connection.
-    let upstream = |endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(PathBuf::new()));
-    let links = Links::start(upstream, mpsc::unbounded_channel().0).map_err(lab_error)?;
-    if let Some(other_store) = other_store {
-        links.set_upstream(Endpoint::Other, other_store.address().into());
-    }
-    let ports = links.add(SETUP_NAME).map_err(lab_error)?;
-    let job_url = format!("http://127.0.0.1:{}/{SETUP_NAME}", ports[&Endpoint::Bank]);
-    let app_port = ReservedPort::reserve().map_err(lab_error)?;
-    run_to_end(lab, setup, &launch::variables(SETUP_NAME, ports, &job_url, &app_port))
-        .await
-        .map_err(blame_command(SETUP_NAME))
-}
-
-async fn run_to_end(lab: &Lab, program: &AdapterProgram, variables: &[(String, String)]) -> Result<(), LaunchError> {
-    let (process, output) = launch::launch(lab.warden(), program, variables).await?;
-    let ended = async {
-        let exit = timeout(COMMAND_TIMEOUT, process.exited()).await;
-        process.kill().await.map(|()| exit)
-    };
-    let (exit, last_lines) = tokio::join!(ended, output.read(drop));
-    let last_lines = launch::with_shell_hint(program, last_lines);
-    match exit? {
-        Ok(exit) if exit.success() => Ok(()),
-        Ok(exit) => Err(LaunchError::Failed(format!("failed with {exit}. {last_lines}"))),
-        Err(_) => Err(LaunchError::Failed(format!("did not end within {} s. {last_lines}", COMMAND_TIMEOUT.as_secs()))),
     }
 }

@@ -28,20 +28,26 @@ impl Waits {
         self.0.lock().remove(&trial);
     }
 
-    /// Completes the words "waiting for", as in "A to come up (healthy); other runs to make room (race, cut)".
+    /// Completes the words "waiting for", as in "A to come up (healthy); 3 more under way; 9 not begun".
     pub(super) fn in_words(&self) -> String {
-        let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-        for (trial, wait) in self.0.lock().iter() {
-            let what = match wait {
-                WaitingFor::OtherRuns => "other runs to make room".to_owned(),
-                WaitingFor::Stores => waiting::STORES.to_owned(),
-                WaitingFor::Application(watch) => watch.inspect(waiting::of),
-            };
-            groups.entry(what).or_default().push(trial.name());
+        let waits = self.0.lock();
+        let mut under_way = waits.iter().filter(|(_, wait)| !matches!(wait, WaitingFor::OtherRuns));
+        let mut text = match under_way.next() {
+            Some((trial, WaitingFor::Application(watch))) => {
+                format!("{} ({})", watch.inspect(waiting::of), trial.name())
+            }
+            Some((trial, _)) => format!("{} ({})", waiting::STORES, trial.name()),
+            None if waits.is_empty() => return "the results to be saved".to_owned(),
+            None => return "other runs to make room".to_owned(),
+        };
+
+        let others = under_way.count();
+        if others > 0 {
+            text += &format!("; {others} more under way");
         }
-        if groups.is_empty() {
-            return "the results to be saved".to_owned();
+        if waits.len() > others + 1 {
+            text += &format!("; {} not begun", waits.len() - others - 1);
         }
-        Vec::from_iter(groups.iter().map(|(what, names)| format!("{what} ({})", names.join(", ")))).join("; ")
+        text
     }
 }

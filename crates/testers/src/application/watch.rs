@@ -6,6 +6,7 @@ use std::time::Duration;
 use domain::application::{Profile, SCHEDULE};
 use domain::event::Kind;
 use domain::ids::Slot;
+use domain::item;
 use engine::run::ActionError;
 use engine::run::log::{Log, Recorder};
 use parking_lot::Mutex;
@@ -50,8 +51,14 @@ impl LogWatcher {
         let mut changed = self.log.changed();
         let found = async {
             loop {
+                let began = Instant::now();
                 if let Some(found) = self.inspect(&find) {
                     return Some(found);
+                }
+
+                // A tick with a thousand items has ten thousand events, and the bank needs the CPU for them.
+                if began.elapsed() > Duration::from_millis(1) {
+                    sleep((4 * began.elapsed()).min(POLL_INTERVAL)).await;
                 }
                 changed.changed().await.ok()?;
             }
@@ -67,6 +74,10 @@ impl LogWatcher {
 
     /// Logs each tick that is due from now on. Returns only if the machine is too slow.
     pub(super) async fn log_due_ticks(&self, profile: &Profile) -> ActionError {
+        // An item that the job never begins has no other event that a timeline could show.
+        let mut schedules = vec![SCHEDULE.to_owned()];
+        self.inspect(|history| schedules.extend(history.due_items.iter().map(|due| item::schedule(Some(due)))));
+
         let mut newest_tick = ticks::latest(profile, now_ms());
         loop {
             let due = Instant::now() + POLL_INTERVAL;
@@ -79,10 +90,12 @@ impl LogWatcher {
                 ));
             }
             let tick = ticks::latest(profile, now_ms());
-            if profile.is_aligned && tick > newest_tick {
+            if profile.is_aligned && !profile.is_poller && tick > newest_tick {
                 newest_tick = tick;
-                let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms: tick };
-                self.recorder.note(Kind::SlotFired { slot, lock: SCHEDULE.to_owned(), to: Vec::new() });
+                for schedule in &schedules {
+                    let slot = Slot { schedule: schedule.clone(), fire_ms: tick };
+                    self.recorder.note(Kind::SlotFired { slot, lock: schedule.clone(), to: Vec::new() });
+                }
             }
         }
     }

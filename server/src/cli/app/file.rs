@@ -23,7 +23,7 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
         ));
     }
     let text = read_text(&file, manifest::MAX_BYTES)?;
-    let Manifest { profile, setup, run, other_store, start_s, items } =
+    let Manifest { profile, setup, enqueue, run, other_store, start_s, items } =
         Manifest::parse(&text).map_err(|problems| FileProblem::render_all(&problems, &file_name))?;
     let folder = Path::new(".").join(file.parent().unwrap_or(&file));
     let to_program =
@@ -41,6 +41,7 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
         name,
         profile,
         setup: to_optional_program(setup)?,
+        enqueue: to_optional_program(enqueue)?,
         run,
         other_store,
         start_s,

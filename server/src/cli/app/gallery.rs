@@ -23,8 +23,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::examples::{self, Example};
 use super::{file, test};
+use crate::application::files::{RunFiles, RunNames};
 use crate::application::recorded::{self, ExampleSet};
-use crate::application::run_name;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
 use crate::cli::{gallery, waiting};
 
@@ -177,20 +177,27 @@ impl GalleryTest {
                 output::error(format_args!("{name}: {forecast}"));
             }
         };
-        let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial)));
+        let names = RunFiles::list(&default_folder(&self.lab), &task.application).next_test();
+        let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial, &names)));
         let (results, ()) =
             tokio::join!(waiting::with_status(|| format!("{name}: {}", prepared.awaited()), runs), forecast);
         results.into_iter().collect()
     }
 
-    async fn measure(&self, task: &GalleryTask, prepared: &PreparedApplication, trial: Trial) -> Result<(), String> {
+    async fn measure(
+        &self,
+        task: &GalleryTask,
+        prepared: &PreparedApplication,
+        trial: Trial,
+        names: &RunNames,
+    ) -> Result<(), String> {
         let name = &task.application.name;
         let measured = prepared.measure(trial, &self.cancel).await;
         let is_inconclusive = measured.verdict.has(FindingKind::Inconclusive);
         if is_inconclusive && self.cancel.is_cancelled() {
             return Err(STOPPED_MESSAGE.to_owned());
         }
-        test::save(&measured, &default_folder(&self.lab), &run_name(&task.application, trial))?;
+        test::save(&measured, &default_folder(&self.lab), names.stem(trial.name())).await?;
         if let Some(flaw) = measured.flaw {
             return Err(flaw);
         }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `file` | reads `aegis.toml` from disk |
 //! | `examples`, `gallery` | the applications that `aegis app example` writes, and the commands that test them all |
-//! | `test`, `report` | `aegis app test`, and its result as text, JSON and JUnit |
+//! | `test`, `report` | `aegis app test`, and its result as text, JSON, JUnit and HTML |
 
 mod examples;
 pub(super) mod file;
@@ -48,7 +48,7 @@ pub enum Command {
         #[command(flatten)]
         lab: Box<LabConfig>,
     },
-    /// Run the application under faults, and say whether each tick ran exactly once.
+    /// Run the application under faults, and say whether each tick or item was paid exactly once.
     Test(Box<test::Args>),
     /// Install the gallery's applications, and test each of them.
     Gallery(Box<gallery::Args>),
@@ -140,7 +140,8 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
     for text in verdict.remarks.iter().chain(&early) {
         output::line(format_args!("note   {text}"));
     }
-    let warnings: Vec<String> = measured.history().iter().flat_map(check::warnings).collect();
+    let mut warnings: Vec<String> = measured.history().iter().flat_map(check::warnings).collect();
+    warnings.extend(verdict.owner_is_process_id.clone());
     for text in &warnings {
         output::line(format_args!("WARNING  {text}"));
     }

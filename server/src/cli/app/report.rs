@@ -1,16 +1,20 @@
-//! Renders the result of `aegis app test` as text, as JSON and as test cases for JUnit.
+//! The result of `aegis app test`, as JSON and as test cases for JUnit. `text` and `html` write it for people.
+
+pub(super) mod html;
+mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use domain::application::{ReportSection, Trial};
-use engine::output;
+use domain::event::Event;
 use scheduler_rules::advice::{self, AppAdvice};
-use scheduler_rules::verdict::{AppRunResult, AppVerdict};
+use scheduler_rules::requirement::{Conclusion, Requirement, Standing};
+use scheduler_rules::verdict::AppVerdict;
 use scheduler_rules::version::RULES;
 use serde_json::{Value, json};
 use testers::application::Application;
 
-use crate::application::describe;
 use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use crate::cli::junit::{self, JunitCase};
 use crate::cli::tester;
@@ -25,9 +29,13 @@ pub(super) struct AppReport<'a> {
     /// The faults that had no result yet when the user stopped the test.
     pub interrupted_trials: BTreeSet<Trial>,
     pub has_unsaved_run: bool,
-    pub required: &'a [Trial],
+    pub requirement: Requirement<'a>,
     /// A link to each run, or its file.
     pub runs: BTreeMap<Trial, String>,
+    /// The same for any run, with FAULT in place of its fault.
+    pub any_run: String,
+    /// The logs whose timelines `--html` shows.
+    pub logs: BTreeMap<Trial, Vec<Arc<Event>>>,
     pub how_to_open: &'static str,
     pub lab_url: String,
 }
@@ -41,111 +49,46 @@ impl<'a> AppReport<'a> {
             warnings: Vec::new(),
             interrupted_trials: BTreeSet::new(),
             has_unsaved_run: false,
-            required: &[],
+            requirement: Requirement::new(application.profile.promise, &[]),
             runs: BTreeMap::new(),
+            any_run: String::new(),
+            logs: BTreeMap::new(),
             how_to_open: "",
             lab_url: String::new(),
         }
     }
 
+    fn conclusion(&self) -> Conclusion {
+        if self.flaw.is_none() {
+            return self.requirement.conclusion(&self.verdicts);
+        }
+        let text = "INCONCLUSIVE: Nothing was measured, because the set-up has a flaw.".to_owned();
+        Conclusion { standing: Standing::Inconclusive, text }
+    }
+
     fn advice(&self) -> AppAdvice {
-        AppAdvice::of(&self.verdicts, &self.application.profile, self.application.replicas, &self.lab_url)
+        let Application { profile, replicas, .. } = self.application;
+        AppAdvice::of(&self.verdicts, profile, *replicas, self.requirement, &self.lab_url)
     }
 
-    fn finished_verdicts(&self, section: ReportSection) -> impl Iterator<Item = (&Trial, &AppVerdict)> {
-        self.verdicts.iter().filter(move |(trial, verdict)| {
-            !self.interrupted_trials.contains(trial) && verdict.section(**trial) == section
-        })
-    }
-
-    fn table(&self, section: ReportSection) -> Option<String> {
-        let mut rows = vec![["fault", "result", "title"].map(str::to_owned).to_vec()];
-        for (trial, verdict) in self.finished_verdicts(section) {
-            let required = if self.misses_requirement(*trial) { " (REQUIRED)" } else { "" };
-            rows.push(vec![trial.name().to_owned(), verdict.label() + required, trial.title().to_owned()]);
-        }
-        (rows.len() > 1).then(|| format!("{}. {}\n\n{}", section.title(), section.detail(), output::table(&rows)))
-    }
-
-    /// Says which requirements fail, and what to require instead of faults that do not apply.
-    fn missed_requirements(&self) -> Vec<String> {
-        let missed = self.verdicts.iter().filter(|(trial, _)| self.misses_requirement(**trial));
-        let mut lines: Vec<String> = missed
-            .map(|(trial, verdict)| {
-                format!("--require {} fails, because the result is: {}.\n", trial.name(), verdict.label())
-            })
-            .collect();
-        let applicable = self.required.iter().filter(|trial| self.application.not_applicable(**trial).is_none());
-        let names: Vec<&str> = applicable.map(|trial| trial.name()).collect();
-        if (1..self.required.len()).contains(&names.len()) {
-            lines.push(format!(
-                "Require only the faults that apply to this application: --require {}\n",
-                names.join(",")
-            ));
-        }
-        lines
+    fn finished_verdicts(&self, section: ReportSection) -> impl Iterator<Item = (Trial, &AppVerdict)> {
+        let finished = self.verdicts.iter().filter(|(trial, _)| !self.interrupted_trials.contains(trial));
+        let verdicts = finished.map(|(trial, verdict)| (*trial, verdict));
+        verdicts.filter(move |(trial, verdict)| self.requirement.section(*trial, Some(verdict)) == section)
     }
 
     fn warning_lines(&self) -> impl Iterator<Item = String> {
         self.warnings.iter().map(|warning| format!("WARNING  {warning}"))
     }
 
-    /// A required fault that does not apply was not tested, so it fails too.
-    fn misses_requirement(&self, trial: Trial) -> bool {
-        let is_bad =
-            |verdict: &AppVerdict| matches!(verdict.result(), AppRunResult::Failed(_) | AppRunResult::NotApplicable);
-        self.required.contains(&trial) && self.verdicts.get(&trial).is_some_and(is_bad)
-    }
-
     fn run_line(&self, trial: Trial) -> Option<String> {
         self.runs.get(&trial).map(|run| format!("Run: {run}"))
-    }
-
-    /// Explains each result. A remark that several runs share is made once.
-    fn details(&self) -> Vec<String> {
-        let mut printed_remarks = BTreeSet::new();
-        let mut lines = Vec::new();
-        for (trial, verdict) in ReportSection::ALL.into_iter().flat_map(|section| self.finished_verdicts(section)) {
-            lines.push(format!("{}: {}.", trial.name(), trial.detail()));
-            lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
-            if verdict.first_cause.is_none() {
-                lines.extend(advice::remedy(verdict, &self.lab_url).map(|link| format!("    {link}")));
-            }
-            let remarks = verdict.remarks.iter().filter(|remark| printed_remarks.insert(*remark)).cloned();
-            lines.extend(remarks.chain(self.run_line(*trial)).map(|line| format!("    {line}")));
-        }
-        lines.push(String::new());
-        lines
     }
 }
 
 impl tester::TestReport for AppReport<'_> {
     fn text(&self) -> String {
-        let mut lines = vec![format!("{}: {}\n", self.application.name, describe(self.application))];
-        if let Some(flaw) = &self.flaw {
-            lines.extend(self.warning_lines());
-            lines.push(format!("WRONG  {flaw}"));
-            lines.extend(self.verdicts.keys().find_map(|trial| self.run_line(*trial)));
-            lines.push(
-                "\nNothing was measured. `aegis app check` on the same folder tries this again, without faults."
-                    .to_owned(),
-            );
-            return lines.join("\n");
-        }
-        let advice = self.advice();
-        lines.extend(advice.opening.into_iter().chain(self.warning_lines()).map(|paragraph| paragraph + "\n"));
-        if !self.interrupted_trials.is_empty() {
-            let names = Vec::from_iter(self.interrupted_trials.iter().map(|trial| trial.name())).join(",");
-            lines.push(format!("The test was broken off. To run the rest: --faults {names}\n"));
-        }
-        lines.extend(self.missed_requirements());
-        lines.extend(ReportSection::ALL.into_iter().filter_map(|section| self.table(section)));
-        if !advice.notes.is_empty() {
-            lines.push(advice.notes.join("\n") + "\n");
-        }
-        lines.extend(self.details());
-        lines.extend((!self.runs.is_empty()).then(|| self.how_to_open.to_owned()));
-        lines.join("\n")
+        text::of(self)
     }
 
     fn json(&self) -> Value {
@@ -155,7 +98,7 @@ impl tester::TestReport for AppReport<'_> {
                 "verdict": verdict.summary(),
                 "outcome": verdict.outcome.as_ref().map(|summary| summary.outcome),
                 "notes": verdict.outcome.iter().flat_map(|summary| &summary.notes).collect::<Vec<_>>(),
-                "section": verdict.section(*trial),
+                "section": self.requirement.section(*trial, Some(verdict)),
                 "delay_ms": verdict.delay_ms,
                 "under_load": verdict.is_under_load,
                 "words": verdict.kinds,
@@ -169,7 +112,9 @@ impl tester::TestReport for AppReport<'_> {
                 "refused_repeats": verdict.refused,
                 "sentences": verdict.sentences,
                 "remarks": verdict.remarks,
-                "misses_requirement": self.misses_requirement(*trial),
+                "unknown_items": verdict.has_unknown_items,
+                "owner_is_process_id": verdict.owner_is_process_id.is_some(),
+                "misses_requirement": self.requirement.standing(*trial, verdict) == Standing::Failed,
                 "run": self.runs.get(trial),
             })
         });
@@ -178,6 +123,7 @@ impl tester::TestReport for AppReport<'_> {
             "settings": self.application.profile,
             "replicas": self.application.replicas,
             "rules": RULES,
+            "conclusion": self.conclusion().text,
             "flaw": self.flaw,
             "warnings": self.warnings,
             "faults": faults.collect::<Value>(),
@@ -185,7 +131,7 @@ impl tester::TestReport for AppReport<'_> {
         })
     }
 
-    /// A bad result that is not required is reported as skipped, so that it neither fails the build nor looks like a
+    /// A bad result that does not count is reported as skipped, so that it neither fails the build nor looks like a
     /// pass.
     fn cases(&self) -> Vec<JunitCase> {
         let class = format!("app/{}", self.application.name);
@@ -196,19 +142,20 @@ impl tester::TestReport for AppReport<'_> {
         let case = |(trial, verdict): (&Trial, &AppVerdict)| {
             let headline = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
             let remarks = verdict
-                .remarks
+                .owner_is_process_id
                 .iter()
+                .chain(&verdict.remarks)
                 .cloned()
                 .chain(verdict.early.map(|early| early.to_string()))
                 .chain(self.warning_lines());
             JunitCase {
                 class: class.clone(),
                 name: trial.name().to_owned(),
-                verdict: match verdict.result() {
-                    _ if self.misses_requirement(*trial) => junit::JunitStatus::Failure,
-                    AppRunResult::Inconclusive => junit::JunitStatus::Error,
-                    AppRunResult::Passed(_) => junit::JunitStatus::Passed,
-                    AppRunResult::Failed(_) | AppRunResult::NotApplicable => junit::JunitStatus::Skipped,
+                verdict: match self.requirement.standing(*trial, verdict) {
+                    Standing::Failed => junit::JunitStatus::Failure,
+                    Standing::Inconclusive => junit::JunitStatus::Error,
+                    Standing::Passed => junit::JunitStatus::Passed,
+                    Standing::NotCounted => junit::JunitStatus::Skipped,
                 },
                 lines: [headline]
                     .into_iter()
@@ -223,16 +170,12 @@ impl tester::TestReport for AppReport<'_> {
 
     /// A failed requirement goes first, because a build that tolerates an inconclusive run must not pass with it.
     fn exit_code(&self) -> u8 {
-        if self.flaw.is_none() && self.verdicts.keys().any(|trial| self.misses_requirement(*trial)) {
-            EXIT_MISMATCH
-        } else if self.has_unsaved_run {
-            EXIT_INCONCLUSIVE
-        } else if self.flaw.is_some() {
-            EXIT_USAGE
-        } else if self.verdicts.values().any(|verdict| verdict.result() == AppRunResult::Inconclusive) {
-            EXIT_INCONCLUSIVE
-        } else {
-            EXIT_OK
+        match self.conclusion().standing {
+            Standing::Failed => EXIT_MISMATCH,
+            _ if self.has_unsaved_run => EXIT_INCONCLUSIVE,
+            _ if self.flaw.is_some() => EXIT_USAGE,
+            Standing::Inconclusive => EXIT_INCONCLUSIVE,
+            Standing::Passed | Standing::NotCounted => EXIT_OK,
         }
     }
 }
@@ -241,6 +184,7 @@ impl tester::TestReport for AppReport<'_> {
 mod tests {
     use std::path::Path;
 
+    use domain::outcome::Summary;
     use scheduler_rules::verdict::FindingKind;
 
     use super::*;
@@ -252,24 +196,30 @@ mod tests {
     }
 
     fn report<'a>(application: &'a Application, kinds: &[(Trial, FindingKind)]) -> AppReport<'a> {
-        let verdicts =
-            kinds.iter().map(|(trial, kind)| (*trial, AppVerdict { kinds: [*kind].into(), ..AppVerdict::default() }));
-        AppReport { verdicts: verdicts.collect(), ..AppReport::new(application) }
+        let verdict = |kind: FindingKind| AppVerdict {
+            kinds: [kind].into(),
+            outcome: kind.outcome().map(|outcome| Summary::single(outcome, BTreeSet::new())),
+            sentences: vec![format!("It was {}.", kind.name())],
+            ..AppVerdict::default()
+        };
+        let verdicts = kinds.iter().map(|(trial, kind)| (*trial, verdict(*kind)));
+        let runs = kinds.iter().map(|(trial, _)| (*trial, format!("runs/{}.json", trial.name())));
+        AppReport { verdicts: verdicts.collect(), runs: runs.collect(), ..AppReport::new(application) }
     }
 
     #[test]
-    fn a_failed_requirement_is_not_hidden_by_an_inconclusive_or_unsaved_run() {
+    fn a_failure_is_not_hidden_by_an_inconclusive_or_unsaved_run() {
         let shell = shell();
-        let mut report = report(&shell, &[(Trial::Race, FindingKind::Twice), (Trial::Cut, FindingKind::Inconclusive)]);
+        let mut report = report(&shell, &[(Trial::Pause, FindingKind::Twice), (Trial::Cut, FindingKind::Inconclusive)]);
         assert_eq!(report.exit_code(), EXIT_INCONCLUSIVE);
-        report.required = &[Trial::Race];
+        report.requirement = Requirement::Faults(&[Trial::Pause]);
         assert_eq!(report.exit_code(), EXIT_MISMATCH);
         report.has_unsaved_run = true;
         assert_eq!(report.exit_code(), EXIT_MISMATCH);
     }
 
     #[test]
-    fn the_report_lists_the_summary_then_a_stopped_schedule_then_untried_faults() {
+    fn the_report_lists_the_verdict_then_a_stopped_schedule_then_untried_faults() {
         let rows = [
             (Trial::ConnectionReset, FindingKind::Stopped),
             (Trial::Race, FindingKind::Once),
@@ -278,13 +228,35 @@ mod tests {
             (Trial::Healthy, FindingKind::Inconclusive),
         ];
         let text = report(&shell(), &rows).text();
-        let (answer, text) = text.split_at(text.find(ReportSection::Lasting.title()).unwrap());
-        assert!(
-            answer.contains("passed 1 of 4 runs: race.\n\nThe most important finding is under connection-reset"),
-            "{answer}"
-        );
-        let parts =
-            ReportSection::ALL.iter().zip(rows).flat_map(|(section, (trial, _))| [section.title(), trial.name()]);
+        assert!(text.starts_with("FAILED: The harm did not end under connection-reset."), "{text}");
+
+        let (_, text) = text.split_at(text.find(ReportSection::Lasting.title()).unwrap());
+        let sections = ReportSection::ALL.into_iter().filter(|section| *section != ReportSection::LostWrites);
+        let parts = sections.zip(rows).flat_map(|(section, (trial, _))| [section.title(), trial.name()]);
         assert!(parts.map(|part| text.find(part).unwrap()).is_sorted(), "{text}");
+    }
+
+    #[test]
+    fn a_report_without_a_failure_fits_on_one_screen() {
+        let kind = |trial: Trial| if trial.strikes_one_tick() { FindingKind::Late } else { FindingKind::Once };
+        let text = report(&shell(), &Trial::ALL.map(|trial| (trial, kind(trial)))).text();
+        let screen_lines: usize = text.lines().map(|line| line.len().div_ceil(80).max(1)).sum();
+        assert!(text.starts_with("PASSED: The job survived all 17 runs.") && screen_lines <= 24, "{text}");
+    }
+
+    #[test]
+    fn unexplained_harm_has_its_requests_quoted_once() {
+        let shell = shell();
+        let mut report =
+            report(&shell, &[Trial::Pause, Trial::Cut, Trial::Race].map(|trial| (trial, FindingKind::Twice)));
+        for (trial, verdict) in &mut report.verdicts {
+            verdict.evidence = Some(format!("These were the requests under {}.", trial.name()));
+            verdict.sentences.extend(verdict.evidence.clone());
+        }
+
+        let text = report.text();
+        for part in ["These were the requests", "The log does not show why", "It was twice."] {
+            assert_eq!(text.matches(part).count(), 1, "{part} in {text}");
+        }
     }
 }

@@ -1,5 +1,5 @@
 //! `aegis app test`: runs an application under each fault, and prints each result as it arrives. It exits with 1 if a
-//! required fault is not survived, else with 2 for wrong usage or a flawed set-up, or with 3 if a result is inconclusive.
+//! result that counts is bad, else with 2 for wrong usage or a flawed set-up, or with 3 if a result is inconclusive.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -12,13 +12,16 @@ use engine::run::export::Export;
 use engine::run::script;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use scheduler_rules::requirement::Requirement;
+use scheduler_rules::verdict::AppVerdict;
 use scheduler_rules::{advice, check};
 use testers::application::{Application, FaultResult, PrepareError, PreparedApplication};
 use tokio_util::sync::CancellationToken;
 
 use super::file;
-use super::report::AppReport;
-use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_USAGE};
+use super::report::{AppReport, html};
+use crate::application::files::RunFiles;
+use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_USAGE};
 use crate::cli::tester::{self, TesterOptions};
 use crate::cli::waiting;
 use crate::matrix::address::lab_url;
@@ -42,10 +45,13 @@ pub struct Args {
     #[arg(long, value_name = "NUMBER", default_value_t = file::REPLICAS,
           value_parser = clap::value_parser!(u8).range(1..=Application::MAX_REPLICAS as i64))]
     replicas: u8,
-    /// Exit with 1 unless each tick runs once, on time or late, under these faults. Faults that are not listed here run
-    /// only if --faults names them.
+    /// Let only these faults decide the exit code, instead of the default and the promise. Other faults run only if
+    /// --faults names them.
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = parse_trial)]
     require: Vec<Trial>,
+    /// Also write the results to this file, as one page without commands, output or values of the application.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
     #[command(flatten)]
     tester: TesterOptions,
     #[command(flatten)]
@@ -63,6 +69,26 @@ impl Args {
         }
         trials.into_iter().collect()
     }
+
+    /// Checks up front that the results can be written, so that no finished test is lost.
+    fn check_outputs(&self) -> Result<(), String> {
+        self.tester.check()?;
+        self.html.as_deref().map_or(Ok(()), html::begin)
+    }
+
+    /// Prints and writes the report, and returns the exit code.
+    async fn publish(&self, report: &AppReport<'_>) -> u8 {
+        let status = self.tester.publish(report);
+        let Some(file) = &self.html else { return status };
+
+        match html::write(file, report).await {
+            Ok(()) => status,
+            Err(error) => {
+                output::error(error);
+                if status == EXIT_MISMATCH { status } else { EXIT_INCONCLUSIVE }
+            }
+        }
+    }
 }
 
 fn parse_trial(name: &str) -> Result<Trial, String> {
@@ -74,9 +100,9 @@ fn faults_help() -> String {
     let width = Trial::every().map(|trial| trial.name().len()).max().unwrap_or(0);
     let line = |trial: Trial| format!("  {:width$}  {}", trial.name(), trial.detail());
     format!(
-        "Faults:\n{}\n\nWith --thorough:\n{}\n\nIn continuous integration:\n  \
-         aegis app test --require healthy,late-timer,race,rolling-restart --junit report.xml\n\n\
-         With aligned = false:\n  aegis app test --require healthy,rolling-restart --junit report.xml",
+        "Faults:\n{}\n\nWith --thorough:\n{}\n\nThe exit code is 1 if the job fails \
+         healthy, late-timer, race or rolling-restart,\nif harm does not end, or if it breaks the `promise` in aegis.toml.\n\n\
+         In continuous integration:\n  aegis app test --junit report.xml --html report.html",
         Trial::ALL.map(line).join("\n"),
         Trial::THOROUGH.map(line).join("\n"),
     )
@@ -84,14 +110,14 @@ fn faults_help() -> String {
 
 pub fn main(args: Args) -> ExitCode {
     let application =
-        file::read(&args.file, args.replicas).and_then(|application| args.tester.check().map(|()| application));
+        file::read(&args.file, args.replicas).and_then(|application| args.check_outputs().map(|()| application));
     let application = application.map(|application| Application { jobs: args.tester.jobs, ..application });
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
     command::run(application.map_err(|error| vec![error]), config, async |application, lab, cancel| {
         let status = match super::prepare(application.clone(), &lab, &cancel).await {
-            Some(Ok(prepared)) => args.tester.publish(&measure(&args, &application, &lab, &prepared, &cancel).await),
+            Some(Ok(prepared)) => args.publish(&measure(&args, &application, &lab, &prepared, &cancel).await).await,
             Some(Err(error @ PrepareError::Setup(_))) => {
-                args.tester.publish(&AppReport { flaw: Some(error.to_string()), ..AppReport::new(&application) })
+                args.publish(&AppReport { flaw: Some(error.to_string()), ..AppReport::new(&application) }).await
             }
             Some(Err(error)) => print_error(&error),
             None => EXIT_INCONCLUSIVE,
@@ -115,8 +141,10 @@ async fn measure<'a>(
 ) -> AppReport<'a> {
     let trials = args.trials();
     let recordings = args.tester.recordings(lab);
+    let names = RunFiles::list(&recordings.folder, application).next_test();
     let mut report = AppReport {
-        required: &args.require,
+        requirement: Requirement::new(application.profile.promise, &args.require),
+        any_run: recordings.locate(&names.stem("FAULT")),
         how_to_open: recordings.how_to_open(),
         lab_url: lab_url(lab.data_dir().root()),
         ..AppReport::new(application)
@@ -133,7 +161,7 @@ async fn measure<'a>(
     }
     if recordings.are_served() {
         // A folder that cannot be written is reported when the first run is saved.
-        _ = write_start_marker(&recordings.folder, application);
+        _ = names.write_start_marker(&recordings.folder);
     }
     output::error(format_args!("starting {}, and measuring how long that takes ...", application.name));
     let bar = tester::progress(applicable.len(), "faults");
@@ -146,45 +174,48 @@ async fn measure<'a>(
     let results = async {
         // The run without a fault always takes place, because it checks the set-up.
         let trials_to_run: BTreeSet<Trial> = applicable.iter().copied().chain([Trial::Healthy]).collect();
-        let measure_trial = |trial| async move { (trial, prepared.measure(trial, cancel).await) };
+        let measure_trial = async |trial: Trial| {
+            let measured = prepared.measure(trial, cancel).await;
+
+            // On `/app`, a run that was broken off would hide that of an earlier test. A good healthy run that the
+            // report leaves out must hide one that failed.
+            let is_interrupted = cancel.is_cancelled() && !measured.verdict.is_measured();
+            let is_left_out = !applicable.contains(&trial) && has_no_finding(&measured.verdict);
+            let saved = if is_interrupted || (is_left_out && !recordings.are_served()) {
+                Ok(None)
+            } else {
+                save(&measured, &recordings.folder, names.stem(trial.name())).await
+            };
+            (trial, measured, saved)
+        };
         let mut running: FuturesUnordered<_> = trials_to_run.into_iter().map(measure_trial).collect();
         let mut flaws = Vec::new();
-        while let Some((trial, measured)) = running.next().await {
+        while let Some((trial, measured, saved)) = running.next().await {
+            if let Err(error) = &saved {
+                print_status(error.clone());
+            }
             if trial == Trial::Healthy {
                 report.warnings = measured.history().iter().flat_map(check::warnings).collect();
             }
             let is_requested = applicable.contains(&trial);
-            let stem = crate::application::run_name(application, trial);
-            if !is_requested && measured.verdict.is_good() {
-                // The report leaves this run out, but `/app` must not go on showing an earlier one that failed.
-                if recordings.are_served()
-                    && let Err(error) = save(&measured, &recordings.folder, &stem)
-                {
-                    print_status(error);
-                }
+            if !is_requested && has_no_finding(&measured.verdict) {
                 continue;
             }
+
             bar.inc(u64::from(is_requested));
             if cancel.is_cancelled() && !measured.verdict.is_measured() {
-                // Its run would replace that of an earlier test.
                 report.interrupted_trials.insert(trial);
-            } else {
-                match save(&measured, &recordings.folder, &stem) {
-                    Ok(file) => report.runs.extend(file.map(|_| (trial, recordings.locate(&stem)))),
-                    Err(error) => {
-                        print_status(error);
-                        report.has_unsaved_run = true;
-                    }
-                }
-                if measured.flaw.is_none() {
-                    print_status(format!(
-                        "[{}/{}] {}: {}",
-                        bar.position(),
-                        applicable.len(),
-                        trial.name(),
-                        measured.verdict.label()
-                    ));
-                }
+            } else if measured.flaw.is_none() {
+                let (done, all) = (bar.position(), applicable.len());
+                print_status(format!("[{done}/{all}] {}: {}", trial.name(), measured.verdict.label()));
+            }
+
+            match saved {
+                Ok(file) => report.runs.extend(file.map(|_| (trial, recordings.locate(&names.stem(trial.name()))))),
+                Err(_) => report.has_unsaved_run = true,
+            }
+            if args.html.is_some() && measured.verdict.is_measured() {
+                report.logs.insert(trial, measured.events);
             }
             flaws.push(measured.flaw);
             report.verdicts.insert(trial, measured.verdict);
@@ -199,16 +230,18 @@ async fn measure<'a>(
     report
 }
 
-fn write_start_marker(folder: &Path, application: &Application) -> std::io::Result<()> {
-    std::fs::create_dir_all(folder)?;
-    let text = "The latest test of this application began when this file was written.\n";
-    std::fs::write(crate::application::start_marker_file(folder, application), text)
+fn has_no_finding(verdict: &AppVerdict) -> bool {
+    verdict.is_good() && verdict.owner_is_process_id.is_none()
 }
 
-/// Writes a run into `folder`, and returns its file. Returns `None` if no run has begun.
-pub(super) fn save(measured: &FaultResult, folder: &Path, stem: &str) -> Result<Option<PathBuf>, String> {
+/// Writes a run into `folder`, and returns its file. Returns `None` if no run has begun. A long run takes a while, so this
+/// uses another thread.
+pub(super) async fn save(measured: &FaultResult, folder: &Path, stem: String) -> Result<Option<PathBuf>, String> {
     if measured.events.is_empty() {
         return Ok(None);
     }
-    tester::save_run(folder, stem, &Export::new(script::of_log(&measured.events), measured.events.clone())).map(Some)
+
+    let (events, folder) = (measured.events.clone(), folder.to_owned());
+    let write = move || tester::save_run(&folder, &stem, &Export::new(script::of_log(&events), events));
+    tokio::task::spawn_blocking(write).await.map_err(|error| error.to_string())?.map(Some)
 }

@@ -11,7 +11,7 @@ use crate::history::{ClaimReply, FaultPeriod, StoreRequest};
 use crate::strikes::{EARLY_MS, witness};
 use crate::verdict::FindingKind;
 use crate::verdict::findings::{JudgedRun, TickFinding};
-use crate::wording::{join_with_and, seconds, time_of_day};
+use crate::wording::{join_with_and, seconds, tick_label, time_of_day};
 
 const MAX_ITEMS_NAMED: usize = 5;
 
@@ -29,7 +29,11 @@ pub(super) fn find_causes(run: &JudgedRun, findings: &[TickFinding]) -> Vec<Caus
         }
         _ => None,
     };
-    findings.iter().filter_map(cause_of).collect()
+
+    // The items of a tick share their cause.
+    let mut seen = BTreeSet::new();
+    let tick_of = |finding: &TickFinding| finding.tick_ms / run.history.profile.period_ms();
+    findings.iter().filter(|finding| seen.insert((finding.kind, tick_of(finding)))).filter_map(cause_of).collect()
 }
 
 /// Why a tick that a job had begun was never paid.
@@ -61,15 +65,15 @@ fn cause_of_lost_tick(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
         };
         return Some((cause, format!("{replica}{what}.")));
     }
-    if let Some(evidence) = cause_in_items(run, tick_ms) {
+    if let Some(evidence) = cause_in_items(run, tick_ms).filter(|_| !history.profile.is_poller) {
         return Some(evidence);
     }
     let is_struck = history.strikes.iter().any(|strike| strike.tick_ms == tick_ms);
     // The retry of a job that does not name its tick shows as the repeat of a later one.
     let may_be_retried = job.naming == TickNaming::Arrival && run.repeats().next().is_some();
     let is_retried = may_be_retried || !witness::retries_ms(history, tick_ms).is_empty();
-    let sentence =
-        format!("{replica}'s job ended unpaid after the strike, and no replica began the tick of {tick} again.");
+    let work = tick_label(job.tick_and_item);
+    let sentence = format!("{replica}'s job ended unpaid after the strike, and no replica began the {work} again.");
     (is_struck && !is_retried).then_some((FailureCause::NotRetried, sentence))
 }
 
@@ -154,7 +158,8 @@ fn unknown_item(run: &JudgedRun) -> Option<CauseEvidence> {
     let paid: BTreeSet<&str> = run.history.payments.iter().filter_map(|payment| item::of_slot(&payment.slot)).collect();
     let unknown = due.iter().find(|name| !paid.contains(name.as_str()))?;
     let mut sentence = format!("`items` lists `{unknown}`, which the job never paid.");
-    let unlisted = paid.into_iter().filter(|name| due.iter().all(|due| due != name));
+    let listed: BTreeSet<&str> = due.iter().map(String::as_str).collect();
+    let unlisted = paid.difference(&listed);
     let unlisted: Vec<String> = unlisted.take(MAX_ITEMS_NAMED).map(|name| format!("`{name}`")).collect();
     if !unlisted.is_empty() {
         sentence += &format!(" It did pay {}.", join_with_and(unlisted.iter().map(String::as_str)));

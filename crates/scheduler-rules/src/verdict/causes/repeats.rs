@@ -17,11 +17,13 @@ use crate::wording::{quoted, seconds, short_duration, tick_label};
 const NEAR_JOB_MS: i64 = 1500;
 /// Repeats have not ended if the run ends with so many repeated ticks in a row.
 const MIN_ENDLESS_REPEATS: usize = 3;
+const MAX_EXAMINED_ITEMS: usize = 3;
 
 pub(super) fn find_causes(run: &JudgedRun, findings: &[TickFinding]) -> Vec<CauseEvidence> {
-    let is_counted =
-        |tick_ms| findings.iter().any(|finding| finding.kind == FindingKind::Twice && finding.tick_ms == tick_ms);
-    let repeats: Vec<Repeat> = run.repeats().filter(|repeat| is_counted(repeat.last.slot.fire_ms)).collect();
+    let twice = findings.iter().filter(|finding| finding.kind == FindingKind::Twice);
+    let counted_ticks: BTreeSet<i64> = twice.map(|finding| finding.tick_ms).collect();
+    let repeats: Vec<Repeat> =
+        run.repeats().filter(|repeat| counted_ticks.contains(&repeat.last.slot.fire_ms)).collect();
     let mut causes = Vec::new();
     if repeats.is_empty() {
         return causes;
@@ -42,7 +44,10 @@ pub(super) fn find_causes(run: &JudgedRun, findings: &[TickFinding]) -> Vec<Caus
                         just like this.";
         causes.push((FailureCause::CurrentTime, sentence.to_owned()));
     }
-    for repeat in &repeats {
+    // A few items of each tick show its causes as well as a thousand.
+    let period_ms = run.history.profile.period_ms();
+    let by_tick = repeats.chunk_by(|one, next| one.last.slot.fire_ms / period_ms == next.last.slot.fire_ms / period_ms);
+    for repeat in by_tick.flat_map(|repeats| repeats.iter().take(MAX_EXAMINED_ITEMS)) {
         let (Some(first), Some(second)) = (run.job_of(repeat.first), run.job_of(repeat.last)) else { continue };
         // The job that a fault has held may be the last to pay.
         let (first, second) = if first.seq <= second.seq { (first, second) } else { (second, first) };
@@ -56,9 +61,10 @@ pub(super) fn find_causes(run: &JudgedRun, findings: &[TickFinding]) -> Vec<Caus
 
 /// Finds an overlap in which the bank would have accepted a repeat in spite of its idempotency key.
 pub(super) fn keys_differ(run: &JudgedRun, findings: &[TickFinding]) -> Option<CauseEvidence> {
+    let overlaps = findings.iter().filter(|found| found.kind == FindingKind::Overlap);
+    let overlaps_ms: BTreeSet<i64> = overlaps.map(|found| found.at_ms).collect();
     let (one, other) = run.overlapping_jobs().find(|(one, other)| {
-        let is_counted =
-            findings.iter().any(|found| found.kind == FindingKind::Overlap && found.at_ms == other.began_ms);
+        let is_counted = overlaps_ms.contains(&other.began_ms);
         let have_keys = one.has_idempotency_key && other.has_idempotency_key;
         is_counted && one.tick_and_item == other.tick_and_item && have_keys && !one.shares_key_with(other)
     })?;
@@ -230,7 +236,7 @@ fn both_took(run: &JudgedRun, first: &JobExecution, second: &JobExecution, is_ra
 /// Whether the job's replica also ran a period earlier or later, in a tick that it shared with another as well.
 fn keeps_own_interval(run: &JudgedRun, job: &JobExecution) -> bool {
     let period_ms = run.history.profile.period_ms();
-    let own = run.jobs.iter().filter(|other| other.replica == job.replica);
+    let own = run.jobs.iter().filter(|other| other.replica == job.replica && other.item == job.item);
     let mut neighbours = own.filter(|other| ((other.began_ms - job.began_ms).abs() - period_ms).abs() < period_ms / 2);
     neighbours.any(|own| {
         run.jobs.iter().any(|other| other.tick_and_item == own.tick_and_item && other.replica != own.replica)

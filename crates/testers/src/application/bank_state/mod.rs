@@ -1,7 +1,8 @@
 //! The bank's side of the contract with an application: it follows each job through begin, effect and end, refuses a
 //! repeated idempotency key, and logs all of that. Its memory is not in a store, so no fault reaches it.
-//! `rows` adds the payments that a job makes by a row in Postgres.
+//! `rows` adds the payments that a job makes by a row in Postgres, and `order` numbers the items of a tick.
 
+mod order;
 mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,16 +15,17 @@ use domain::item;
 use domain::machine::{Outcome, TaskState};
 use engine::clock::now_us;
 use engine::run::log::Recorder;
-use scheduler_rules::ticks::{SlotError, TickAssigner};
+use scheduler_rules::ticks::{self, SlotError, TickAssigner};
 use tokio::sync::oneshot;
 
+use self::order::{ItemOrder, Position};
 use super::keys::IdempotencyKeys;
 pub(super) use rows::PaymentRow;
 
 /// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
 const MAX_CALLS_PER_ITEM: usize = 1000;
 /// The same for all items together. This bounds the size of a run's log.
-pub(super) const MAX_CALLS_OF_RUN: usize = 10_000;
+pub(super) const MAX_CALLS_OF_RUN: usize = 100_000;
 
 /// A job that makes no further call for this many periods has given up, as after an error in its own code.
 const MAX_SILENT_PERIODS: i64 = 2;
@@ -58,6 +60,8 @@ struct Breakpoint {
     at: HoldPoint,
     /// Only a job of a later tick is held.
     after_tick: i64,
+    /// Only the item that so many others of its tick have come before is held.
+    item_index: Option<usize>,
     on_hit: oneshot::Sender<HeldJob>,
 }
 
@@ -80,6 +84,8 @@ pub(super) enum CallError {
     Failed,
     #[error("the run has had more than {0} calls")]
     TooMany(usize),
+    #[error("a tick may have at most {} items", item::MAX_PER_TICK)]
+    TooManyItems,
     #[error("its `slot` is {text:?}, and {error}")]
     Slot { text: String, error: SlotError },
     #[error("{0}")]
@@ -91,7 +97,7 @@ impl CallError {
     pub(super) fn app_problem(&self) -> Option<AppProblem> {
         match self {
             CallError::Over | CallError::Failed => None,
-            CallError::TooMany(_) => Some(AppProblem::FloodsCalls),
+            CallError::TooMany(_) | CallError::TooManyItems => Some(AppProblem::FloodsCalls),
             CallError::Slot { .. } | CallError::Request(_) => Some(AppProblem::WrongCall),
         }
     }
@@ -105,6 +111,8 @@ struct TrackedJob {
     is_redirected: bool,
     attempt: AttemptId,
     slot: Slot,
+    /// That of the item which it has named last.
+    position: Position,
     naming: TickNaming,
     idempotency_key: Option<String>,
     /// The best answer that its calls of `/effect` have had.
@@ -131,10 +139,16 @@ pub(super) struct BankState {
     /// The incarnation of each replica that is alive.
     live_incarnations: BTreeMap<String, u32>,
     ready_replicas: BTreeSet<String>,
+    /// The tick of each item that the lab has added for a poller, by its id.
+    enqueued: BTreeMap<String, i64>,
+    order: ItemOrder,
     jobs: Vec<TrackedJob>,
+    /// The index of each replica's first job in each batch of items.
+    first_jobs: BTreeMap<(String, i64), usize>,
     attempt_count: u32,
     /// The number of calls of each schedule.
     call_counts: BTreeMap<String, usize>,
+    total_call_count: usize,
     /// The rows of the last reading, by their id. `None` until the table has had one.
     rows: Option<BTreeMap<String, (AttemptId, Slot)>>,
     payment_counts: BTreeMap<Slot, u32>,
@@ -153,9 +167,13 @@ impl BankState {
             tick_assigners: BTreeMap::new(),
             live_incarnations: BTreeMap::new(),
             ready_replicas: BTreeSet::new(),
+            enqueued: BTreeMap::new(),
+            order: ItemOrder::default(),
             jobs: Vec::new(),
+            first_jobs: BTreeMap::new(),
             attempt_count: 0,
             call_counts: BTreeMap::new(),
+            total_call_count: 0,
             rows: None,
             payment_counts: BTreeMap::new(),
             keys: IdempotencyKeys::default(),
@@ -195,21 +213,23 @@ impl BankState {
         let incarnation = self.mark_ready(replica)?;
         let schedule = schedule_of(call.item.as_deref())?;
         self.count_call(&schedule)?;
-        let profile = self.profile;
-        let newest_may_be_late = self.follows_only_first_jobs(&schedule, replica, incarnation);
-        let assigner_key = call.item.filter(|_| !profile.is_aligned);
-        let ticks = self.tick_assigners.entry(assigner_key).or_insert_with(|| TickAssigner::new(profile));
-        ticks.newest_may_be_late = newest_may_be_late;
-        let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
-        let text = engine::text::shortened(&call.slot.unwrap_or_default(), 60);
-        let (fire_ms, naming) = assigned.map_err(|error| CallError::Slot { text, error })?;
+
+        let (fire_ms, naming) = match (&call.item, self.profile.is_poller) {
+            (Some(id), true) => (self.tick_of_enqueued(id)?, TickNaming::Key),
+            (None, true) => (ticks::latest(&self.profile, now_ms), TickNaming::Key),
+            (_, false) => self.assign_tick(&call, (replica, incarnation), now_ms)?,
+        };
+        let slot = Slot { schedule, fire_ms };
+        let position = self.order.position(&self.profile, &slot, now_ms)?;
+
         self.attempt_count += 1;
         let job = TrackedJob {
             began_ms: now_ms,
             silent_since_ms: None,
             is_redirected: false,
             attempt: AttemptId { replica: replica.to_owned(), incarnation, n: self.attempt_count },
-            slot: Slot { schedule, fire_ms },
+            slot,
+            position,
             naming,
             idempotency_key: call.idempotency_key,
             answer: None,
@@ -217,8 +237,69 @@ impl BankState {
         };
         let job_index = self.jobs.len();
         self.jobs.push(job);
+        self.first_jobs.entry((replica.to_owned(), position.batch)).or_insert(job_index);
         self.log_begin(job_index);
         Ok(job_index)
+    }
+
+    fn assign_tick(
+        &mut self,
+        call: &CallParameters,
+        (replica, incarnation): (&str, u32),
+        now_ms: i64,
+    ) -> Result<(i64, TickNaming), CallError> {
+        let profile = self.profile;
+        let schedule = item::schedule(call.item.as_deref());
+        let newest_may_be_late = !profile.is_aligned && self.follows_only_first_jobs(&schedule, replica, incarnation);
+
+        let assigner_key = call.item.clone().filter(|_| !profile.is_aligned);
+        let ticks = self.tick_assigners.entry(assigner_key).or_insert_with(|| TickAssigner::new(profile));
+        ticks.newest_may_be_late = newest_may_be_late;
+
+        let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
+        let text = engine::text::shortened(call.slot.as_deref().unwrap_or_default(), 60);
+        assigned.map_err(|error| CallError::Slot { text, error })
+    }
+
+    /// Call this before the item is added, because the job may be quicker than the command that adds it.
+    pub(super) fn expect_item(&mut self, id: &str, tick: i64) {
+        self.enqueued.insert(id.to_owned(), tick);
+    }
+
+    fn tick_of_enqueued(&self, id: &str) -> Result<i64, CallError> {
+        self.enqueued.get(id).copied().ok_or_else(|| {
+            CallError::Request(format!(
+                "its `item` is {id:?}, which Aegis has not added. Send exactly the id that `enqueue` got, and let \
+                 `setup` add no items"
+            ))
+        })
+    }
+
+    /// What a payment of this job is for, if it names `item`.
+    fn slot_of(&self, job: &TrackedJob, item: Option<&str>) -> Result<Slot, CallError> {
+        let own = item::of_slot(&job.slot);
+        if own.zip(item).is_some_and(|(own, item)| own != item) {
+            let text = "the job began with another `item`. To pay several items in one job, name none in /begin";
+            return Err(CallError::Request(text.to_owned()));
+        }
+
+        let schedule = schedule_of(own.or(item))?;
+        match (own.or(item), self.profile.is_poller) {
+            (Some(id), true) => Ok(Slot { schedule, fire_ms: self.tick_of_enqueued(id)? }),
+            (None, true) => {
+                Err(CallError::Request("it has no `item`. Send the id that `enqueue` got in it".to_owned()))
+            }
+            (_, false) => Ok(Slot { schedule, fire_ms: job.slot.fire_ms }),
+        }
+    }
+
+    /// Notes which item a job is about to pay.
+    pub(super) fn move_to_item(&mut self, job_index: usize, item: Option<&str>, now_ms: i64) -> Result<(), CallError> {
+        let Some(job) = self.running_job(job_index).ok().filter(|_| item.is_some()) else { return Ok(()) };
+
+        let slot = self.slot_of(job, item)?;
+        self.jobs[job_index].position = self.order.position(&self.profile, &slot, now_ms)?;
+        Ok(())
     }
 
     /// Whether each job of this schedule so far was the first of its process, and the last one has come to its end. The
@@ -249,9 +330,11 @@ impl BankState {
     /// many of them would not fit into a period.
     pub(super) fn worked_ms(&self, job_index: usize) -> i64 {
         let job = &self.jobs[job_index];
-        let mut own = self.jobs[..job_index].iter().filter(|other| other.attempt.replica == job.attempt.replica);
-        let first = own.find(|other| other.slot.fire_ms == job.slot.fire_ms);
-        first.filter(|first| first.slot != job.slot).map_or(0, |first| job.began_ms - first.began_ms)
+        let first = self.first_jobs.get(&(job.attempt.replica.clone(), job.position.batch));
+        match first.map(|index| &self.jobs[*index]) {
+            Some(first) if first.slot.schedule != job.slot.schedule => job.began_ms - first.began_ms,
+            _ => 0,
+        }
     }
 
     /// A job that asks again after a 500, or after a long silence, makes a new attempt.
@@ -273,7 +356,7 @@ impl BankState {
         self.running_job(job_index)?;
         let job = &self.jobs[job_index];
         let attempt = job.attempt.clone();
-        let slot = job.slot_of(call.item.as_deref())?;
+        let slot = self.slot_of(job, call.item.as_deref())?;
         if let (Some(key), None) = (&call.idempotency_key, &job.idempotency_key) {
             let note = job.called_note(Some(self.keys.id_of(key)));
             self.log(job, Kind::Application { note });
@@ -426,9 +509,14 @@ impl BankState {
     }
 
     /// Makes the bank hold the next job that reaches `at`, if its tick is after `after_tick`.
-    pub(super) fn set_breakpoint(&mut self, at: HoldPoint, after_tick: i64) -> oneshot::Receiver<HeldJob> {
+    pub(super) fn set_breakpoint(
+        &mut self,
+        at: HoldPoint,
+        after_tick: i64,
+        item_index: Option<usize>,
+    ) -> oneshot::Receiver<HeldJob> {
         let (on_hit, receiver) = oneshot::channel();
-        self.breakpoint = Some(Breakpoint { at, after_tick, on_hit });
+        self.breakpoint = Some(Breakpoint { at, after_tick, item_index, on_hit });
         receiver
     }
 
@@ -438,7 +526,8 @@ impl BankState {
         let job = self.running_job(job_index).ok()?;
         let replica = job.attempt.replica.clone();
         let tick = job.slot.fire_ms;
-        let breakpoint = self.breakpoint.take_if(|breakpoint| breakpoint.at == at && tick > breakpoint.after_tick)?;
+        let is_hit = self.breakpoint.as_ref().is_some_and(|breakpoint| breakpoint.holds(job, at));
+        let breakpoint = self.breakpoint.take_if(|_| is_hit)?;
         self.jobs[job_index].silent_since_ms = None;
         let (fail_sender, released) = oneshot::channel();
         breakpoint.on_hit.send(HeldJob { replica, job: job_index, tick, fail_sender }).ok()?;
@@ -459,7 +548,8 @@ impl BankState {
     }
 
     fn count_call(&mut self, schedule: &str) -> Result<(), CallError> {
-        if self.call_counts.values().sum::<usize>() >= MAX_CALLS_OF_RUN {
+        self.total_call_count += 1;
+        if self.total_call_count > MAX_CALLS_OF_RUN {
             return Err(CallError::TooMany(MAX_CALLS_OF_RUN));
         }
         let call_counts = self.call_counts.entry(schedule.to_owned()).or_default();
@@ -478,15 +568,17 @@ impl TrackedJob {
         let has_idempotency_key = idempotency_key_id.is_some();
         Note::Called { attempt: self.attempt.clone(), naming: self.naming, has_idempotency_key, idempotency_key_id }
     }
+}
 
-    /// What a payment of this job is for, if it names `item`.
-    fn slot_of(&self, item: Option<&str>) -> Result<Slot, CallError> {
-        match (item::of_slot(&self.slot), item) {
-            (Some(own), Some(item)) if own != item => Err(CallError::Request(
-                "the job began with another `item`. To pay several items in one job, name none in /begin".to_owned(),
-            )),
-            (own, item) => Ok(Slot { schedule: schedule_of(own.or(item))?, fire_ms: self.slot.fire_ms }),
-        }
+impl Breakpoint {
+    fn holds(&self, job: &TrackedJob, at: HoldPoint) -> bool {
+        // A job that pays several items begins only once, so it is held just before the payment of a later one.
+        let is_within_job = item::of_slot(&job.slot).is_none() && job.position.index > 0;
+        let wanted = if self.at == HoldPoint::BeforeWork && is_within_job { HoldPoint::BeforePayment } else { self.at };
+
+        let is_wanted_item =
+            self.item_index.map_or(!is_within_job || self.at == at, |index| index == job.position.index);
+        at == wanted && is_wanted_item && job.slot.fire_ms > self.after_tick
     }
 }
 

@@ -55,7 +55,7 @@ impl BankState {
         }
         let job = self.job(row.job)?;
         let attempt = job.attempt.clone();
-        let slot = job.slot_of(row.item.as_deref())?;
+        let slot = self.slot_of(job, row.item.as_deref())?;
         self.count_call(&slot.schedule)?;
         self.rows.get_or_insert_default().insert(row.id, (attempt.clone(), slot.clone()));
         self.record_settlement(SinkName::Ledger, attempt, slot, EffectAnswer::Accepted);

@@ -1,9 +1,11 @@
 //! Strikes on one job: its replica is killed, the bank answers it with an error, or it takes long.
 
+use std::collections::BTreeSet;
+
 use domain::application::{Strike, TickNaming, Trial};
 use engine::run::ActionError;
 use scheduler_rules::history::{History, JobExecution};
-use scheduler_rules::strikes::{JobFailure, StrikeTry, witness};
+use scheduler_rules::strikes::{ItemPlace, JobFailure, StrikeTry, witness};
 use tokio::time::sleep;
 
 use super::FaultScript;
@@ -28,9 +30,9 @@ fn is_kill(failure: JobFailure) -> bool {
 }
 
 impl FaultScript {
-    pub(super) async fn fail_job(&self, failure: JobFailure) -> Result<(), ActionError> {
+    pub(super) async fn fail_job(&self, failure: JobFailure, place: ItemPlace) -> Result<(), ActionError> {
         let _permit = self.replicas.reserve_cpu(usize::from(is_kill(failure))).await;
-        let held = self.hold_and_strike_job(hold_point_for(failure), Strike::InJob).await?;
+        let held = self.hold_and_strike_item(hold_point_for(failure), place).await?;
         self.inject_job_failure(held, failure, &[]).await
     }
 
@@ -83,11 +85,11 @@ impl FaultScript {
     /// idempotency key from the clock would otherwise be refused by luck, because the next job has used that key.
     async fn let_retry_go_first(&self, tick_ms: i64) {
         let bank_answers = |history: &History| -> usize {
-            let jobs = history.jobs().into_iter().filter(|job| job.tick_ms == tick_ms);
+            let jobs = history.jobs_of_ticks(tick_ms..=tick_ms).into_iter();
             jobs.map(|job| job.paid_ms.len() + usize::from(job.is_refused)).sum()
         };
         let answers_before = self.watch.inspect(bank_answers);
-        let _next_job = self.bank.state.lock().set_breakpoint(HoldPoint::BeforeWork, tick_ms);
+        let _next_job = self.bank.state.lock().set_breakpoint(HoldPoint::BeforeWork, tick_ms, None);
         let limit = time_until(tick_ms + self.profile.period_ms() * 3 / 2);
         self.watch.wait_until(limit, |history| (bank_answers(history) > answers_before).then_some(())).await;
     }
@@ -95,21 +97,22 @@ impl FaultScript {
     /// Whether a struck job has named its tick, and was retried within the same period. Only then can a later retry show
     /// something new, and be told from the job of the next tick.
     pub(super) fn retries_promptly(&self) -> bool {
-        let struck_ticks = self.progress.lock().struck_ticks.clone();
+        let struck_ticks = BTreeSet::from_iter(self.progress.lock().struck_ticks.iter().copied());
         self.watch.inspect(|history| {
-            let mut jobs = history.jobs();
-            jobs.retain(|job| struck_ticks.contains(&job.tick_ms) && job.naming != TickNaming::Arrival);
+            let mut jobs = Vec::from_iter(struck_ticks.iter().flat_map(|&tick| history.jobs_of_ticks(tick..=tick)));
+            jobs.retain(|job| job.naming != TickNaming::Arrival);
             jobs.retain(|job| job.began_ms < job.tick_ms + self.profile.period_ms());
-            let run_count = |job: &JobExecution| {
-                jobs.iter().filter(|other| other.tick_ms == job.tick_ms && other.item == job.item).count()
-            };
+            let is_run_again = BTreeSet::from_iter(jobs.iter().map(|job| job.tick_and_item)).len() < jobs.len();
+            // A job that names its items only when it pays them has many payments without any repeat.
+            let pays_again = |job: &JobExecution| job.paid_ms.len() > self.item_count.max(1);
             // A job may also repeat only its payment.
             let has_made_up =
                 self.trial == Trial::BankError && !jobs.is_empty() && jobs.iter().all(JobExecution::has_paid);
             // A retry that took the key of the next tick was refused only by luck.
             has_made_up
                 || history.has_reused_a_key()
-                || jobs.iter().any(|job| run_count(job) > 1 || job.is_refused || job.paid_ms.len() > 1)
+                || is_run_again
+                || jobs.iter().any(|job| job.is_refused || pays_again(job))
         })
     }
 

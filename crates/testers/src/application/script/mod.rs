@@ -54,9 +54,10 @@ pub(super) fn expected_duration_and_starts(
     trial: Trial,
     profile: &Profile,
     replicas: usize,
+    items: usize,
     start: Duration,
 ) -> (Duration, u32) {
-    let estimate = strikes::estimate(trial, profile, replicas, start.as_millis() as i64);
+    let estimate = strikes::estimate(trial, profile, replicas, items, start.as_millis() as i64);
     (millis(estimate.ms), estimate.starts as u32)
 }
 
@@ -64,6 +65,8 @@ pub(super) struct FaultScript {
     env: Environment,
     profile: Profile,
     trial: Trial,
+    /// How many items a tick has.
+    item_count: usize,
     replica_names: Vec<String>,
     bank: Arc<AppBank>,
     replicas: Arc<AppReplicas>,
@@ -76,6 +79,7 @@ impl FaultScript {
         env: &Environment,
         application: &Application,
         trial: Trial,
+        item_count: usize,
         bank: Arc<AppBank>,
         replicas: Arc<AppReplicas>,
     ) -> Result<FaultScript, ActionError> {
@@ -83,6 +87,7 @@ impl FaultScript {
             env: env.clone(),
             profile: application.profile,
             trial,
+            item_count,
             replica_names: application.replica_names(),
             bank,
             replicas,
@@ -151,7 +156,7 @@ impl FaultScript {
     }
 
     async fn strike_in_turn(&self) -> Result<(), ActionError> {
-        let plan = strikes::plan(self.trial, &self.profile, self.replica_names.len());
+        let plan = strikes::plan(self.trial, &self.profile, self.replica_names.len(), self.item_count);
         if plan.is_empty() {
             self.note(Note::Healed);
         }
@@ -183,14 +188,17 @@ impl FaultScript {
         planned: StrikePlan,
         play: impl Fn(StrikeTry) -> BoxFuture<'a, Result<(), ActionError>>,
     ) -> Result<(), ActionError> {
-        // What has kept the replicas apart in one race would do so in the next.
-        let mut strike_try =
-            if matches!(planned, StrikePlan::Race { .. }) { self.progress.lock().newest_try } else { StrikeTry::First };
+        // What has kept the replicas apart in one race would do so in the next. Pollers meet only if all are stopped
+        // first, so each of their tries is played like the last.
+        let is_race = matches!(planned, StrikePlan::Race { .. });
+        let is_poller = self.profile.is_poller;
+        let mut strike_try = if is_race && !is_poller { self.progress.lock().newest_try } else { StrikeTry::First };
         loop {
-            play(strike_try).await?;
+            let played_try = if is_race && is_poller { StrikeTry::Last } else { strike_try };
+            play(played_try).await?;
             self.end_strike();
             let has_recovered = self.wait_for_recovery().await;
-            let Some(witness) = self.watch.inspect(|history| witness::of(history, planned, strike_try)) else {
+            let Some(witness) = self.watch.inspect(|history| witness::of(history, planned, played_try)) else {
                 return Ok(());
             };
             let next = match witness {
@@ -209,9 +217,9 @@ impl FaultScript {
     fn strike(&self, planned: StrikePlan, strike_try: StrikeTry) -> BoxFuture<'_, Result<(), ActionError>> {
         let replica_names = &self.replica_names;
         match planned {
-            StrikePlan::JobFailure(failure) => Box::pin(self.fail_job(failure)),
+            StrikePlan::JobFailure(failure, place) => Box::pin(self.fail_job(failure, place)),
             StrikePlan::LateJobFailure(failure) => Box::pin(self.fail_job_late(failure, strike_try)),
-            StrikePlan::OutageInJob(outage) => Box::pin(self.outage_in_job(outage)),
+            StrikePlan::OutageInJob(outage, place) => Box::pin(self.outage_in_job(outage, place)),
             StrikePlan::OutageAcrossTick(outage, replica) => {
                 Box::pin(self.outage_across_tick(outage, &replica_names[replica]))
             }
@@ -278,9 +286,11 @@ mod tests {
     #[test]
     fn the_expected_time_includes_the_strike_that_only_a_job_with_retries_gets() {
         let period_s = NonZeroU16::new(10).unwrap();
-        let profile = Profile { store: StoreSet::of(Store::Redis), period_s, is_aligned: true, recover_s: 20 };
+        let profile = Profile::new(StoreSet::of(Store::Redis), period_s, 20);
         let seconds = |profile| {
-            expected_duration_and_starts(Trial::BankErrorAfterPaying, &profile, 2, Duration::from_secs(3)).0.as_secs()
+            expected_duration_and_starts(Trial::BankErrorAfterPaying, &profile, 2, 0, Duration::from_secs(3))
+                .0
+                .as_secs()
         };
         // The program of the homework has this profile, and its run lasts ten ticks.
         assert!((100..=120).contains(&seconds(profile)), "{}", seconds(profile));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use domain::application::Strike;
 use engine::run::ActionError;
 use scheduler_rules::history::History;
-use scheduler_rules::strikes;
+use scheduler_rules::strikes::{self, ItemPlace};
 use tokio::time::{sleep, timeout};
 
 use super::{FaultScript, MAX_WAIT_PERIODS};
@@ -16,11 +16,32 @@ use crate::application::{millis, now_ms};
 impl FaultScript {
     /// Waits for the job of a new tick, and holds it. A schedule that `setup` has stored may still be catching up.
     pub(super) async fn hold_next_job(&self, point: HoldPoint) -> Result<HeldJob, ActionError> {
-        let newest_ms = self.newest_tick();
-        let on_hit = self.bank.state.lock().set_breakpoint(point, newest_ms);
-        let held = timeout(self.job_timeout(), on_hit).await.ok().and_then(Result::ok);
-        let held = held.filter(|held| self.bank.state.lock().is_running(held.job));
+        let held = self.hold_item(point, None).await;
         held.ok_or_else(|| missed_moment("no job was running that it could hit"))
+    }
+
+    async fn hold_item(&self, point: HoldPoint, item_index: Option<usize>) -> Option<HeldJob> {
+        let newest_ms = self.newest_tick();
+        let on_hit = self.bank.state.lock().set_breakpoint(point, newest_ms, item_index);
+
+        let held = timeout(self.job_timeout(), on_hit).await.ok()?.ok()?;
+        self.bank.state.lock().is_running(held.job).then_some(held)
+    }
+
+    /// Holds the job at one item of a new tick, and begins a strike on its replica. If the ticks no longer have so many
+    /// items, it takes any.
+    pub(super) async fn hold_and_strike_item(
+        &self,
+        point: HoldPoint,
+        place: ItemPlace,
+    ) -> Result<HeldJob, ActionError> {
+        if self.item_count > 1
+            && let Some(held) = self.hold_item(point, Some(place.index(self.item_count))).await
+        {
+            self.begin_strike(place.strike(), Some(&held.replica), held.tick);
+            return Ok(held);
+        }
+        self.hold_and_strike_job(point, Strike::InJob).await
     }
 
     /// Holds a job, and begins a strike on its replica.
@@ -35,7 +56,7 @@ impl FaultScript {
         for tries_left in (0..=MAX_WAIT_PERIODS).rev() {
             let tick_ms = self.first_tick_from(now_ms() + lead_ms);
             sleep_until_ms(tick_ms - lead_ms).await;
-            if (tries_left == 0 || self.watch.inspect(is_idle)) && now_ms() < tick_ms - lead_ms / 2 {
+            if (tries_left == 0 || self.watch.inspect(History::is_idle)) && now_ms() < tick_ms - lead_ms / 2 {
                 return Ok(tick_ms);
             }
             sleep_until_ms(tick_ms).await;
@@ -68,12 +89,8 @@ impl FaultScript {
     }
 
     fn newest_tick(&self) -> i64 {
-        self.watch.inspect(|history| history.jobs().iter().map(|job| job.tick_ms).max()).unwrap_or_default()
+        self.watch.inspect(History::newest_tick_ms).unwrap_or_default()
     }
-}
-
-pub(super) fn is_idle(history: &History) -> bool {
-    history.jobs().iter().all(|job| job.ended_ms.is_some())
 }
 
 pub(super) fn time_until(moment_ms: i64) -> Duration {

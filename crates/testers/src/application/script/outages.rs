@@ -10,7 +10,7 @@ use engine::run::ActionError;
 use engine::warden::platform::Platform;
 use futures_util::future::{join_all, try_join_all};
 use scheduler_rules::history::History;
-use scheduler_rules::strikes::{self, ReplicaOutage, StrikeTry, witness};
+use scheduler_rules::strikes::{self, ItemPlace, ReplicaOutage, StrikeTry, witness};
 use tokio::time::sleep;
 
 use super::moments::{missed_moment, sleep_until_ms, time_until};
@@ -27,8 +27,8 @@ const RELEASE_ALLOWANCE_MS: i64 = 300;
 const RESUME_ALLOWANCE_MS: i64 = 400;
 
 impl FaultScript {
-    pub(super) async fn outage_in_job(&self, outage: ReplicaOutage) -> Result<(), ActionError> {
-        let held = self.hold_and_strike_job(HoldPoint::BeforeWork, Strike::InJob).await?;
+    pub(super) async fn outage_in_job(&self, outage: ReplicaOutage, place: ItemPlace) -> Result<(), ActionError> {
+        let held = self.hold_and_strike_item(HoldPoint::BeforeWork, place).await?;
         self.keep_unavailable(outage, &held.replica, now_ms()).await
     }
 
@@ -74,7 +74,7 @@ impl FaultScript {
             let begin_ms = self.watch.inspect(witness::usual_delay_ms) + period_ms / 4;
             resume_by_ms = tick_ms + begin_ms.clamp(period_ms / 2, max_delay_ms);
             let has_tick_begun =
-                |history: &History| history.jobs().iter().any(|job| job.tick_ms == tick_ms).then_some(());
+                |history: &History| (!history.jobs_of_ticks(tick_ms..=tick_ms).is_empty()).then_some(());
             if self.watch.wait_until(time_until(resume_by_ms), has_tick_begun).await.is_some() {
                 resume_by_ms = tick_ms + max_delay_ms;
             }
@@ -105,8 +105,7 @@ impl FaultScript {
         }
         sleep(self.period() / 2).await;
         let ran_once = self.watch.inspect(|history| {
-            let mut jobs = history.jobs();
-            jobs.retain(|job| job.tick_ms == tick_ms);
+            let jobs = history.jobs_of_ticks(tick_ms..=tick_ms);
             !jobs.is_empty() && jobs.iter().map(|job| job.item).collect::<BTreeSet<_>>().len() == jobs.len()
         });
         if ran_once { Ok(()) } else { Err(missed_moment("the machine was too slow to let a late timer go on in time")) }

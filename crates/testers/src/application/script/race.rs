@@ -13,6 +13,7 @@ use domain::event::Fault;
 use engine::clock::now_us;
 use engine::link::{PendingReply, WaitingRequest};
 use engine::run::ActionError;
+use scheduler_rules::history::History;
 use scheduler_rules::requests::{is_housekeeping, is_unconditional_write};
 use scheduler_rules::strikes::{EARLY_MS, StrikeTry};
 use tokio::time::{Instant, timeout_at};
@@ -44,6 +45,11 @@ impl FaultScript {
         self.pause_all(paused_replicas).await?;
         let wake = async {
             sleep_until_ms(tick_ms + late_ms).await;
+            if self.profile.is_poller {
+                // They must find something to race for.
+                let has_items = |history: &History| history.has_enqueued(tick_ms).then_some(());
+                self.watch.wait_until(time_until(tick_ms + period_ms / 2), has_items).await;
+            }
             self.resume_all(paused_replicas).await;
         };
         tokio::join!(self.take_turns(first_replica, tick_ms, strike_try), wake);
@@ -54,7 +60,7 @@ impl FaultScript {
         let window_start = Instant::now() + time_until(tick_ms - EARLY_MS);
         let window_end = window_start + self.period() * 9 / 10;
         let is_racing = |request: &WaitingRequest| request.may_write && request.since >= window_start;
-        let has_begun = || self.watch.inspect(|history| history.jobs().iter().any(|job| job.tick_ms == tick_ms));
+        let has_begun = || self.watch.inspect(|history| !history.jobs_of_ticks(tick_ms..=tick_ms).is_empty());
         let mut checkpoint = self.env.links.checkpoint(&self.replica_names);
         let mut hold_budget = match strike_try {
             StrikeTry::First | StrikeTry::Second => MAX_HOLD.min(self.period() / 4),

@@ -1,11 +1,13 @@
 //! Waits until the application has got over a strike. Otherwise a result could be that of two faults at once.
 
+use std::collections::BTreeSet;
+
 use domain::application::Witness;
 use scheduler_rules::history::{History, JobExecution};
 use scheduler_rules::strikes::StrikeTry;
 
 use super::FaultScript;
-use super::moments::{is_idle, sleep_until_ms, time_until};
+use super::moments::{sleep_until_ms, time_until};
 use crate::application::now_ms;
 
 /// The strikes of a run so far.
@@ -49,13 +51,14 @@ impl FaultScript {
         self.watch
             .wait_until(time_until(locks_expired_ms), |history| is_all_paid(history, tick_ms).then_some(()))
             .await;
-        let is_on_time_after_strike = |job: &JobExecution| {
-            job.has_paid() && job.tick_ms >= healed_ms && job.began_ms < job.tick_ms + self.profile.period_ms()
+        let has_run_on_time = |history: &History| {
+            let is_on_time =
+                |job: &JobExecution| job.has_paid() && job.began_ms < job.tick_ms + self.profile.period_ms();
+            history.jobs_of_ticks(healed_ms..).iter().any(is_on_time)
         };
         let limit = time_until(locks_expired_ms + self.job_timeout().as_millis() as i64);
         let recovered = self.watch.wait_until(limit, |history| {
-            (history.down().is_empty() && is_idle(history) && history.jobs().iter().any(is_on_time_after_strike))
-                .then_some(())
+            (history.down().is_empty() && history.is_idle() && has_run_on_time(history)).then_some(())
         });
         recovered.await.is_some()
     }
@@ -72,11 +75,13 @@ impl FaultScript {
     }
 }
 
-/// Whether all that was begun for this tick and the later ones has been paid.
+/// Whether the items of this tick have been paid, and all that was begun for it and the later ones.
 fn is_all_paid(history: &History, tick_ms: i64) -> bool {
-    let jobs = history.jobs();
-    let is_paid = |job: &JobExecution| {
-        jobs.iter().any(|other| other.has_paid() && other.tick_ms == job.tick_ms && other.item == job.item)
-    };
-    jobs.iter().filter(|job| job.tick_ms >= tick_ms).all(is_paid)
+    if !history.has_due_items(tick_ms) {
+        return false;
+    }
+
+    let jobs = history.jobs_of_ticks(tick_ms..);
+    let paid = BTreeSet::from_iter(jobs.iter().filter(|job| job.has_paid()).map(|job| job.tick_and_item));
+    jobs.iter().all(|job| paid.contains(job.tick_and_item))
 }

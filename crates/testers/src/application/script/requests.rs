@@ -150,7 +150,10 @@ impl FaultScript {
             let is_recent =
                 |job: &JobExecution| job.tick_ms >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
             pattern.is_after_job = self.watch.inspect(|history| {
-                history.jobs().iter().any(|job| job.replica == request.replica && is_recent(job) && job.has_paid())
+                history
+                    .jobs_of_ticks(since_ms - 2 * period_ms..)
+                    .iter()
+                    .any(|job| job.replica == request.replica && is_recent(job) && job.has_paid())
             });
         }
         pattern
