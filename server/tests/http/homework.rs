@@ -4,7 +4,7 @@ use app::homework::data::{ExerciseResults, FailureDetails, Grading, ResultKind, 
 use app::homework::form_answer::FormAnswer;
 use app::homework::forms;
 use app::run::puzzle::{PuzzleCommand, PuzzleMove, PuzzleState};
-use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, keep, pay, redlock, release, your_lock};
+use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, keep, pay, release, your_lock};
 use nix::sys::signal::Signal;
 use scenario::Scenario;
 use serde_json::json;

@@ -10,7 +10,7 @@ use film::{Film, FrameChange};
 use serde_json::{Value, json};
 
 use super::undo::Session;
-use crate::common::learner::{Learner, form};
+use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until_some;
 

@@ -94,6 +94,29 @@ leader() {
     fi
 }
 
+# Pays ITEMS invoices, and records each. With STYLE=one-job, it names them only when it pays.
+pay_batch() {
+    [ -z "$STYLE" ] || job=$(curl -fsS "$AEGIS_JOB_URL/begin?slot=$1") || return
+    for n in $(seq "${ITEMS:-3}"); do
+        item="item=$PREFIX$n&idempotency_key=$1-$n"
+        if [ -z "$STYLE" ]; then curl -fsSL "$AEGIS_JOB_URL/run?slot=$1&$item"; else curl -fsS "$job/effect?$item"; fi || return
+        redis SADD "paid:$1" "$n"
+    done
+    [ -z "$STYLE" ] || curl -fsS "$job/end"
+}
+claimed_batch() { wins "$1" && pay_batch "$1"; }
+varying_batch() { PREFIX="$1-" claimed_batch "$1"; }
+
+# Both replicas ask for the tick until it is done. The second argument can declare it done early.
+leased_batch() {
+    until [ "$(redis GET "claimed:$1")" = 'done' ]; do
+        wins "$1" 1500 && { "${2:-false}" "$1" || pay_batch "$1"; } && redis SET "claimed:$1" 'done'
+        sleep 0.3
+    done
+}
+has_paid_any() { [ "$(redis SCARD "paid:$1")" != 0 ]; }
+abandoned_batch() { leased_batch "$1" has_paid_any; }
+
 never_reconnects() { echo PING >&3 && read -r <&3 && claim "$1"; }
 
 connect() {

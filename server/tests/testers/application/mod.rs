@@ -1,7 +1,9 @@
 //! Tests of `aegis app`, with shell scripts as applications. Their period is 4 s.
 
 mod gallery;
+mod items;
 mod payments;
+mod pollers;
 mod report;
 mod set_up;
 mod start;
@@ -74,6 +76,23 @@ impl TestFolder {
         // The progress, from standard error, follows the report.
         serde_json::from_str(text.lines().next().unwrap()).unwrap()
     }
+
+    /// Like [`TestFolder::test`], for a test that is not about whether its results count. The exit code must agree with
+    /// the report.
+    fn results(&self, options: &str) -> Value {
+        let output = self.command(&format!("app test --json {options}")).output().unwrap();
+        assert_eq!(common::processes_of(self.0.path()), [], "{options}");
+
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let has_failed = report["faults"].as_array().unwrap().iter().any(|fault| fault["misses_requirement"] == true);
+        assert_eq!(output.status.code(), Some(has_failed.into()), "{report:#}");
+        report
+    }
+}
+
+/// The result of one fault.
+fn result_of<'a>(report: &'a Value, fault: &str) -> &'a Value {
+    report["faults"].as_array().unwrap().iter().find(|result| result["fault"] == fault).unwrap()
 }
 
 /// Compares the verdicts, each written as `fault: verdict`.

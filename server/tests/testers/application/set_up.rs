@@ -14,6 +14,8 @@ fn a_faulty_file_or_option_is_refused_at_once() {
     assert_says(&folder.run(2, "app example cron there"), &["choose from", "shell"]);
     assert_says(&folder.run(2, "app check there"), &["there does not exist", "aegis app example"]);
     assert_says(&folder.run(2, "app test --faults paus"), &["kill-in-job, kill-after-effect, pause"]);
+    assert_says(&folder.run(2, "app test --html app.sh"), &["would replace app.sh"]);
+    assert_says(&folder.run(2, "app test --html nowhere/report.html"), &["choose a writable file"]);
     folder.edit("aegis.toml", "store = \"redis\"", "store = \"rediss\"");
     assert_says(&folder.run(2, "app test"), &["aegis.toml:2:9", "did you mean `redis`?"]);
 }

@@ -3,13 +3,13 @@
 
 use serde_json::Value;
 
-use super::{TestFolder, assert_says};
+use super::{TestFolder, assert_says, result_of};
 use crate::common;
 
-const REDIS: &str = "store = 'redis'";
+pub(super) const REDIS: &str = "store = 'redis'";
 const POSTGRES: &str = "store = 'postgres'\nsetup = 'psql -c \"create table ticks (tick bigint primary key)\"'";
 
-fn application(store: &str, design: &str) -> TestFolder {
+pub(super) fn application(store: &str, design: &str) -> TestFolder {
     let folder = TestFolder(common::data_dir());
     folder.write("designs.sh", include_str!("designs.sh"));
     folder.write("aegis.toml", &format!("{store}\nrun = 'bash designs.sh {design}'\nperiod_s = 3\nrecover_s = 2"));
@@ -18,9 +18,8 @@ fn application(store: &str, design: &str) -> TestFolder {
 
 /// Returns the results of these faults, which are separated by commas.
 fn results(store: &str, design: &str, faults: &str) -> Vec<Value> {
-    let report = application(store, design).test(0, &format!("--faults {faults}"));
-    let cells = report["faults"].as_array().unwrap();
-    faults.split(',').map(|fault| cells.iter().find(|cell| cell["fault"] == fault).unwrap().clone()).collect()
+    let report = application(store, design).results(&format!("--faults {faults}"));
+    faults.split(',').map(|fault| result_of(&report, fault).clone()).collect()
 }
 
 fn words(result: &Value) -> Vec<&str> {

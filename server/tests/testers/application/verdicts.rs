@@ -132,18 +132,25 @@ fn page_follows_later_tests_and_names_the_results_of_earlier_ones() {
     let folder = TestFolder::example();
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), common::data_dir());
     let page = || Learner::new(&lab).json::<Value>("/api/app");
-    let test = |fault: &str| common::output_with_status(&mut folder.command(&format!("app test --faults {fault}")), 0);
+    let test = |status, fault: &str| {
+        common::output_with_status(&mut folder.command(&format!("app test --faults {fault}")), status)
+    };
     assert_eq!(page()["rows"][0]["shown"], Value::Null);
 
     folder.edit("app.sh", "= OK", "!= NEVER");
-    test("kill-after-effect");
+    test(1, "kill-after-effect");
     assert_eq!(page()["rows"][0]["shown"]["summary"], "twice");
     assert!(!page()["answer"].to_string().contains("before your latest test"));
 
     folder.edit("app.sh", "!= NEVER", "= OK");
-    test("kill-in-job");
+    test(0, "kill-in-job");
     assert_eq!(page()["rows"][0]["shown"]["summary"], "once");
     assert_says(&page()["answer"][0].to_string(), &["before your latest test: kill-after-effect."]);
+
+    // The link of the first report still shows the double payment.
+    let latest = page()["rows"][0]["recorded"]["stem"].as_str().unwrap().to_owned();
+    let opened = lab.get(&format!("/matrix/recorded/{}", latest.strip_suffix(".2").unwrap()));
+    assert_says(&Learner::new(&lab).page(opened.header("location").unwrap()), &["Paid twice"]);
 
     let stem = page()["rows"][1]["recorded"]["stem"].as_str().unwrap().to_owned();
     folder.write(&format!("matrix/{stem}.json"), "{");
@@ -158,7 +165,7 @@ fn a_bad_run_without_a_fault_is_shown_unasked() {
     let calls = r#"job=$(curl -fsS "$AEGIS_JOB_URL/begin?slot=$1")
         curl -fsS -H "Idempotency-Key: $AEGIS_REPLICA$1" "$job/effect" "$job/end" #"#;
     folder.edit("app.sh", " NX ", " ").edit("app.sh", "curl -fsSL", calls);
-    let report = folder.test(0, "--faults kill-after-effect");
+    let report = folder.test(1, "--faults kill-after-effect");
     assert_verdicts(&report, &["healthy: twice", "kill-after-effect: twice"]);
     assert_says(&report["advice"].to_string(), &["both find a tick free", "the repeat had another key"]);
 }
@@ -172,7 +179,7 @@ fn slow_start_waits_for_a_tick_that_the_new_replica_has_seen() {
         if [ "$AEGIS_REPLICA" = B ]; then rm -f "$ticked"; until [ -e "$ticked" ]; do sleep 0.05; done; fi
         trap "#;
     folder.edit("app.sh", "EX 3600)", "EX 1); touch \"$ticked\"").edit("app.sh", "trap ", gate);
-    let report = folder.test(0, "--faults slow-start");
+    let report = folder.results("--faults slow-start");
     assert_eq!(report["faults"].as_array().unwrap().last().unwrap()["verdict"], "twice", "{report:#}");
 }
 
@@ -185,13 +192,49 @@ fn replicas_without_a_store_pay_twice() {
     let text = folder.run(1, "app test --replicas 3 --require healthy --record runs");
     assert_says(
         &text,
-        &[
-            "--require healthy fails, because the result is: paid twice",
-            "paid 3 times, by A, B and C",
-            "even without a fault",
-        ],
+        &["FAILED: The job must survive healthy, but did not.", "paid 3 times, by A, B and C", "even without a fault"],
     );
     assert_says(&text, &["Run: runs/healthy--app."]);
+}
+
+#[test]
+fn a_job_without_a_lock_fails_by_default_and_its_page_keeps_its_secrets() {
+    let folder = TestFolder::example();
+    let calls = r#"echo "output-hunter2"; redis-cli -u "$REDIS_URL" SET password request-hunter2
+        curl -fsSL "$AEGIS_JOB_URL/run?slot=$1&item=%60item-hunter2%3Cb%3E&idempotency_key=$AEGIS_REPLICA-$1-hunter2" #"#;
+    folder.edit("app.sh", "= OK", "!= NEVER").edit("app.sh", "curl -fsSL", calls);
+    folder.edit("aegis.toml", "sh app.sh", "sh app.sh command-hunter2");
+
+    let text = folder.run(1, "app test --faults healthy --junit report.xml --html report.html");
+    assert!(text.starts_with("FAILED: The job did not survive healthy") && text.contains("item-hunter2"), "{text}");
+    assert_says(&folder.read("report.xml"), &["<failure"]);
+
+    let page = folder.read("report.html");
+    assert_says(
+        &page,
+        &["FAILED: The job did not", "Paid twice", "is-paid-again", "Not selected: ", "a tick every 4 s"],
+    );
+    for unwanted in ["hunter2", "<script", "<link", "src=", "href=\"/", "href=\"http", "@import"] {
+        assert!(!page.contains(unwanted), "{unwanted} in {page}");
+    }
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn an_owner_that_is_the_process_id_fails_and_a_random_one_passes() {
+    let with_owner = |owner: &str| {
+        let folder = TestFolder::example();
+        let read_back = r#"NX EX 3600); [ "$(redis-cli -u "$REDIS_URL" GET "claimed:$1")" = "$me" ] && claim=OK"#;
+        folder.edit("app.sh", r#""$AEGIS_REPLICA" NX EX 3600)"#, &format!("\"$me\" {read_back}"));
+        folder.edit("app.sh", "PERIOD=4", &format!("PERIOD=4; me={owner}"));
+        folder
+    };
+
+    let text = with_owner("$$").run(1, "app test --faults kill-after-effect");
+    assert_says(&text, &["will not work in pods", "just the process id"]);
+
+    let text = with_owner("$$-$(od -An -N4 -tx4 /dev/urandom | tr -d ' ')").run(0, "app test --faults healthy");
+    assert!(!text.contains("process id") && !text.contains("host name"), "{text}");
 }
 
 #[test]
@@ -237,7 +280,7 @@ fn slow_first_runs_after_a_deployment_are_no_double_payment() {
     folder.write("aegis.toml", "store = 'redis'\nrun = 'sh app.sh'\nperiod_s = 4\nrecover_s = 4\naligned = false");
     let output = folder.command("app test --faults rolling-restart").output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
-    assert!(text.contains("| rolling-restart") && !text.contains("paid twice"), "{text}");
+    assert!(text.contains("rolling-restart") && !text.contains("paid twice"), "{text}");
 }
 
 #[test]
