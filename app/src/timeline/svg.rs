@@ -76,7 +76,7 @@ pub(super) fn run(stack: &TimelineStack, drawing: &Drawing, shows_now: bool, add
     let mut markup = svg.html.finish();
     if drawing.missing_labels > 0 {
         let note = format!("Marks whose labels don’t fit: {}.", drawing.missing_labels);
-        markup += &format!("<p class=\"tl-note\">{note} The Timeline tab of the run lists them all.</p>");
+        markup += &format!("<p class=\"tl-note\">{note} In the lab, the run’s Timeline tab lists them all.</p>");
     }
     markup
 }

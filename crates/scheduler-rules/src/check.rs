@@ -290,7 +290,7 @@ fn explain_never_runs(history: &History) -> String {
         _ if jobs.is_empty() => format!(
             "The application starts, but never calls the job.{} Either its scheduler does not run the job, for example \
              because it never gets its lock or misreads the answer, or the job is not set to request \
-             $AEGIS_JOB_URL/run every {}.", last_activity_sentences(history),
+             $AEGIS_JOB_URL/run every {}. A job that drains a table needs `enqueue` in aegis.toml.", last_activity_sentences(history),
             seconds(history.profile.period_ms())
         ),
         _ if !jobs.iter().any(JobExecution::has_paid) => {

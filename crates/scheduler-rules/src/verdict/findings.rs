@@ -245,7 +245,11 @@ impl<'a> JudgedRun<'a> {
         self.repeats().map(|Repeat { last, all, .. }| {
             let payers: BTreeSet<&str> = all.iter().map(|payment| payment.attempt.replica.as_str()).collect();
             let times = if all.len() == 2 { "twice".to_owned() } else { format!("{} times", all.len()) };
-            let sentence = format!("The {} was paid {times}, by {}.", tick_label(&last.slot), join_with_and(payers));
+            let mut sentence =
+                format!("The {} was paid {times}, by {}.", tick_label(&last.slot), join_with_and(payers));
+            if self.history.profile.is_poller && all.len() == self.history.payments.len() {
+                sentence += " No other item was paid.";
+            }
             TickFinding { kind: FindingKind::Twice, tick_ms: last.slot.fire_ms, at_ms: last.at_ms, sentence }
         })
     }

@@ -187,12 +187,10 @@ impl Drop for HangUpGuard<'_> {
     fn drop(&mut self) {
         let mut state = self.bank.state.lock();
         // In a rolling restart, hanging up is how an application reacts to SIGTERM.
-        if let Some(replica) = state.hang_up(self.job).filter(|_| self.bank.trial != Trial::RollingRestart) {
-            let text = format!(
-                "The job of {replica} hung up while it waited for the bank. The scheduler may have cancelled it. If the \
-                 HTTP client has a timeout, remove that."
-            );
-            state.log_app_problem(AppProblem::HungUp, text);
+        if state.hang_up(self.job) && self.bank.trial != Trial::RollingRestart {
+            let text = "A job hung up while it waited for the bank, as after a timeout or a cancellation. Some faults \
+                        hold a job for long. If that is not what should end it, raise the HTTP client's timeout.";
+            state.log_app_problem(AppProblem::HungUp, text.to_owned());
         }
     }
 }

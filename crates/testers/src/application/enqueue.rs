@@ -67,7 +67,7 @@ impl Enqueuer<'_> {
 
     async fn add(&self, id: String, tick: i64) -> Result<(), LaunchError> {
         let mut program = self.program.clone();
-        if !program.args.iter().any(|argument| argument.contains(ITEM)) {
+        if !self.has_placeholder() {
             program.args.push(id.clone());
         }
 
@@ -88,7 +88,15 @@ impl Enqueuer<'_> {
         self.trial == Trial::StoreRestart || self.trial.loses_data()
     }
 
+    fn has_placeholder(&self) -> bool {
+        self.program.args.iter().any(|argument| argument.contains(ITEM))
+    }
+
     fn log(&self, error: &LaunchError) {
-        self.bank.state.lock().log_app_problem(AppProblem::EnqueueFailed, format!("The command `enqueue` {error}"));
+        let how = if self.has_placeholder() { "" } else { ", which has no ${AEGIS_ITEM} and so got the id last," };
+        self.bank
+            .state
+            .lock()
+            .log_app_problem(AppProblem::EnqueueFailed, format!("The command `enqueue`{how} {error}"));
     }
 }

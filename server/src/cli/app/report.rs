@@ -255,8 +255,9 @@ mod tests {
         }
 
         let text = report.text();
-        for part in ["These were the requests", "The log does not show why", "It was twice."] {
+        for part in ["These were the requests", "The log does not show why"] {
             assert_eq!(text.matches(part).count(), 1, "{part} in {text}");
         }
+        assert_eq!(text.matches("It was twice.").count(), 3, "each fault states its own finding: {text}");
     }
 }

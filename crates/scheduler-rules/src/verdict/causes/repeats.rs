@@ -97,7 +97,7 @@ fn why_accepted(run: &JudgedRun, first: &JobExecution, second: &JobExecution) ->
     } else if run.history.pays_by_rows() {
         Some((FailureCause::RowRepeated, format!("Both jobs of the {tick} committed their row.")))
     } else if first.has_idempotency_key && second.has_idempotency_key {
-        Some((FailureCause::OtherKey, format!("The two payments of the {tick} had different idempotency keys.")))
+        Some((FailureCause::OtherKey, format!("Two payments of the {tick} had different idempotency keys.")))
     } else {
         None
     }

@@ -417,12 +417,15 @@ impl BankState {
         Ok(())
     }
 
-    /// Ends a job whose client has closed its connection. Returns the replica if the job was still running.
-    pub(super) fn hang_up(&mut self, job_index: usize) -> Option<String> {
-        let replica = self.running_job(job_index).ok()?.attempt.replica.clone();
+    /// Ends a job whose client has closed its connection. Returns whether the job was still running.
+    pub(super) fn hang_up(&mut self, job_index: usize) -> bool {
+        if !self.is_running(job_index) {
+            return false;
+        }
+
         self.finish(job_index, Outcome::Failed, Why::Cancelled.into());
         self.jobs[job_index].state = JobState::Dropped;
-        Some(replica)
+        true
     }
 
     /// Ends the attempt of a job whose call is answered with 500.

@@ -110,7 +110,10 @@ impl Text<'_> {
         for (trial, verdict) in self.report.verdicts.iter().filter(|(_, verdict)| verdict.is_good()) {
             for strike in &verdict.strikes {
                 if let Some(Witness::RuledOut(design)) = strike.witness {
-                    found.insert((format!("A strike could not hit, because {design}."), trial.name().to_owned()));
+                    found.insert((
+                        format!("A strike could not hit, and so passed, because {design}."),
+                        trial.name().to_owned(),
+                    ));
                 }
             }
         }
@@ -125,8 +128,12 @@ impl Text<'_> {
 
         // The evidence is much the same under each fault that has the same cause.
         let is_explained = verdict.evidence.is_some() && !self.explained.insert(verdict.first_cause);
-        for sentence in &verdict.sentences {
-            if !(is_explained && verdict.evidence.as_ref() == Some(sentence)) {
+        // Runs share the clock, so two faults can have the same finding. Only the report's opening may stand for it.
+        let is_in_opening = self.has_said(&format!("finding is under {} (", trial.name()));
+        for (index, sentence) in verdict.sentences.iter().enumerate() {
+            if index == 0 && !is_in_opening && verdict.outcome.is_some() {
+                self.lines.push(format!("{INDENT}{sentence}"));
+            } else if !(is_explained && verdict.evidence.as_ref() == Some(sentence)) {
                 self.add_unless_said(INDENT, sentence);
             }
         }
