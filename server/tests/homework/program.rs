@@ -116,20 +116,13 @@ fn only_a_lock_that_has_passed_becomes_a_program() {
 
 #[test]
 #[ignore = "scripts/test --all"]
-fn the_models_program_passes_four_faults() {
+fn the_models_program_keeps_its_promise_and_retries_an_unpaid_tick() {
     let download = Download::installed(EXERCISE.model);
-    let verdicts = download.verdicts(0, &download.readme_command("aegis app test --require healthy"));
-    for fault in ["healthy", "late-timer", "kill-after-effect", "bank-error-after-paying"] {
-        assert!(verdicts.iter().any(|line| line.starts_with(&format!("{fault}: "))), "{verdicts:?}");
+    let verdicts = download.verdicts(0, &download.readme_command("aegis app test"));
+    for fault in ["kill-in-job", "bank-error", "all-down"] {
+        let is_paid = |outcome| verdicts.contains(&format!("{fault}: {outcome}"));
+        assert!(is_paid("late") || is_paid("once"), "{verdicts:?}");
     }
-}
-
-#[test]
-#[ignore = "scripts/test --all"]
-fn the_models_program_loses_a_tick_in_a_crash() {
-    let download = Download::installed(EXERCISE.model);
-    let crash = download.readme_command("aegis app test --faults kill-in-job");
-    assert_eq!(download.verdicts(0, &crash), ["kill-in-job: lost"]);
 }
 
 #[test]

@@ -8,7 +8,6 @@ import threading
 import time
 import uuid
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import TypeVar
@@ -27,11 +26,10 @@ stopping = threading.Event()
 
 
 def run_tick(tick: int) -> None:
-    """`tick` is the planned time in seconds since 1970, which is the same on all replicas."""
+    """`tick` is the planned time in seconds since 1970, which is the same on all replicas. Raises if it is unpaid."""
     lock = wait_for_lock()
     if lock is None:
-        log.warning("tick %d: gave up waiting for the lock", tick)
-        return
+        raise TimeoutError("the lock is still busy")
     try:
         if is_done(tick):
             log.info("tick %d: already paid", tick)
@@ -61,17 +59,27 @@ class NoRedirects(HTTPRedirectHandler):
 
 
 def is_done(tick: int) -> bool:
-    return count_rows("select from done_ticks where job = %s and tick = to_timestamp(%s)", tick) > 0
+    return tick < next_unpaid_tick()
 
 
 def mark_done(tick: int) -> None:
-    count_rows("insert into done_ticks values (%s, to_timestamp(%s)) on conflict do nothing", tick)
+    ask("insert into done_ticks values (%(job)s, to_timestamp(%(tick)s)) on conflict do nothing returning 1", tick)
 
 
-def count_rows(statement: str, tick: int) -> int:
-    def execute() -> int:
+def next_unpaid_tick() -> int:
+    """Ticks are paid in order, so it follows the latest mark. A new job marks the tick that it has just missed."""
+    latest = ask("select extract(epoch from max(tick))::bigint from done_ticks where job = %(job)s")
+    if latest is None:
+        latest = int(time.time()) // PERIOD_S * PERIOD_S
+        mark_done(latest)
+    return (latest // PERIOD_S + 1) * PERIOD_S
+
+
+def ask(statement: str, tick: int = 0) -> int | None:
+    def execute() -> int | None:
         with psycopg.connect(DATABASE_URL, autocommit=True, connect_timeout=STORE_TIMEOUT_S) as database:
-            return int(database.execute(statement, [JOB, tick]).rowcount)
+            row = database.execute(statement, {"job": JOB, "tick": tick}).fetchone()
+            return row[0] if row else None
 
     return within(STORE_TIMEOUT_S, "Postgres", execute)
 
@@ -191,6 +199,7 @@ def connect_to_redis() -> redis.Redis:
 LEASE_MS = seconds("LEASE_S", 300, least=3) * 1000
 WAIT_S = seconds("WAIT_S", 30, least=0)
 PERIOD_S = seconds("PERIOD_S", 3600)
+RETRY_S = seconds("RETRY_S", 60)
 LONGEST_RUN_S = seconds("LONGEST_RUN_S", 1800)
 BANK_TIMEOUT_S = seconds("BANK_TIMEOUT_S", 60)
 # A renewal that gets no reply must have failed by the time that the next one is due.
@@ -201,32 +210,34 @@ SCRIPTS = {name: read_script(name) for name in ("acquire", "release", "renew")}
 REDIS = connect_to_redis()
 
 
-def run_and_log(tick: int) -> None:
-    try:
-        run_tick(tick)
-    except Exception:
-        log.exception("tick %d: failed", tick)
+def run_ticks() -> None:
+    while not stopping.is_set():
+        try:
+            tick = next_unpaid_tick()
+            while (left_s := tick - time.time()) > 0:
+                if stopping.wait(min(left_s, 1)):
+                    return
+            run_tick(tick)
+        except Exception:
+            log.exception("a tick without a done mark is tried again in %d s", RETRY_S)
+            stopping.wait(RETRY_S)
 
 
 def main() -> None:
     try:
-        is_done(0)
+        next_unpaid_tick()
     except (psycopg.Error, TimeoutError) as error:
         sys.exit(f"Check DATABASE_URL, and that the database has the table of schema.sql: {error}")
+
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # as with Ctrl-C
+    for stop in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(stop, lambda *_: stopping.set())
     log.info("started, with a tick every %d s", PERIOD_S)
-    # Each tick has a thread of its own, so that it can wait for an earlier one.
-    with ThreadPoolExecutor(max_workers=100) as threads:
-        try:
-            while True:
-                tick = (int(time.time()) // PERIOD_S + 1) * PERIOD_S
-                while (left_s := tick - time.time()) > 0:
-                    time.sleep(min(left_s, 1))
-                threads.submit(run_and_log, tick)
-        except KeyboardInterrupt:
-            log.info("stopping as soon as no job is running")
-            stopping.set()
+
+    # A signal's handler runs on the main thread, which therefore must not use `stopping` itself.
+    ticks = threading.Thread(target=run_ticks)
+    ticks.start()
+    ticks.join()
 
 
 if __name__ == "__main__":

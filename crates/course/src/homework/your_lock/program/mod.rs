@@ -10,56 +10,14 @@ use super::answer::LockAnswer;
 const ADDED_MARK_NOTE: &str = "\nYour lock has no done mark. This job uses the mark \
     anyway, because without it a replica that gets the lock after the payment would pay again.\n";
 
-/// How the wait compares with the lease. The test's short times keep this, so that it has the same outcomes.
-#[derive(Clone, Copy)]
-enum WaitLength {
-    Zero,
-    ShorterThanLease,
-    LongerThanLease,
-}
-
-impl WaitLength {
-    fn of(lock: &LockAnswer) -> WaitLength {
-        if lock.wait_ms == 0 {
-            WaitLength::Zero
-        } else if lock.wait_ms < lock.lease_ms {
-            WaitLength::ShorterThanLease
-        } else {
-            WaitLength::LongerThanLease
-        }
-    }
-
-    /// The wait beside the test's lease of 6 s.
-    fn test_wait_seconds(self) -> u64 {
-        match self {
-            WaitLength::Zero => 0,
-            WaitLength::ShorterThanLease => 3,
-            WaitLength::LongerThanLease => 30,
-        }
-    }
-
-    fn outcome_without_key(self) -> &'static str {
-        match self {
-            WaitLength::Zero => {
-                "Your lock does not wait, so only a replica whose timer is late would pay again. To see the tick paid \
-                 twice, also set `WAIT_S=3` in `aegis.toml`."
-            }
-            WaitLength::ShorterThanLease | WaitLength::LongerThanLease => {
-                "The replica that was waiting gets the lock and pays again, so the test fails with \"paid twice\"."
-            }
-        }
-    }
-
-    fn outcome_after_crash(self) -> &'static str {
-        match self {
-            WaitLength::Zero | WaitLength::ShorterThanLease => {
-                "The other replica gives up before the crashed holder's lease ends, so the report says \"never paid\"."
-            }
-            WaitLength::LongerThanLease => {
-                "Your wait is longer than your lease, so the other replica takes over and pays late. If that one \
-                 fails too, the tick is lost."
-            }
-        }
+/// The wait beside the test's lease of 6 s. It compares with that lease as the learner's wait does with theirs.
+fn test_wait_seconds(lock: &LockAnswer) -> u64 {
+    if lock.wait_ms == 0 {
+        0
+    } else if lock.wait_ms < lock.lease_ms {
+        3
+    } else {
+        30
     }
 }
 
@@ -68,8 +26,7 @@ pub fn files(lock: &LockAnswer) -> Vec<(String, String)> {
     let job = include_str!("job.py")
         .replace("\"LEASE_S\", 300,", &format!("\"LEASE_S\", {},", lock.lease_ms / 1000))
         .replace("\"WAIT_S\", 30,", &format!("\"WAIT_S\", {},", lock.wait_ms / 1000));
-    let test =
-        include_str!("aegis.toml").replace("WAIT_S=3", &format!("WAIT_S={}", WaitLength::of(lock).test_wait_seconds()));
+    let test = include_str!("aegis.toml").replace("WAIT_S=3", &format!("WAIT_S={}", test_wait_seconds(lock)));
     let mut files = vec![
         ("README.md".to_owned(), readme(lock)),
         ("job.py".to_owned(), job),
@@ -84,16 +41,13 @@ pub fn files(lock: &LockAnswer) -> Vec<(String, String)> {
 }
 
 fn readme(lock: &LockAnswer) -> String {
-    let wait = WaitLength::of(lock);
     include_str!("README.md")
         .replace("{lease}", &span(lock.lease_ms))
         .replace("{wait}", &span(lock.wait_ms))
         .replace("{lease_s}", &(lock.lease_ms / 1000).to_string())
         .replace("{wait_s}", &(lock.wait_ms / 1000).to_string())
-        .replace("{test_wait_s}", &wait.test_wait_seconds().to_string())
+        .replace("{test_wait_s}", &test_wait_seconds(lock).to_string())
         .replace("{added_mark}", if lock.done_mark { "" } else { ADDED_MARK_NOTE })
-        .replace("{without_key}", wait.outcome_without_key())
-        .replace("{after_crash}", wait.outcome_after_crash())
 }
 
 #[cfg(test)]
@@ -110,9 +64,9 @@ mod tests {
     #[test]
     fn the_job_keeps_the_learners_times_and_its_test_scales_them_down() {
         for (lease_s, wait_s, in_test_s, readme_says) in [
-            (300, 30, 3, ["lease of 5 min and your wait of 30 s", "fails with \"paid twice\"", "never paid"]),
-            (60, 0, 0, ["lease of 60 s and your wait of 0", "does not wait", "never paid"]),
-            (60, 600, 30, ["your wait of 10 min", "fails with \"paid twice\"", "pays late"]),
+            (300, 30, 3, "lease of 5 min and your wait of 30 s"),
+            (60, 0, 0, "lease of 60 s and your wait of 0"),
+            (60, 600, 30, "your wait of 10 min"),
         ] {
             let times = format!("lease_ms = {}\nwait_ms = {}", lease_s * 1000, wait_s * 1000);
             let files = files_of(&EXERCISE.model.replace("lease_ms = 300000\nwait_ms = 30000", &times));
@@ -120,7 +74,7 @@ mod tests {
             assert!(files["job.py"].contains(&format!("seconds(\"WAIT_S\", {wait_s},")));
             assert!(files["aegis.toml"].contains(&format!("PERIOD_S=10 LEASE_S=6 WAIT_S={in_test_s} ")));
             let readme = &files["README.md"];
-            assert!(readme_says.iter().all(|part| readme.contains(part)) && !readme.contains('{'), "{readme}");
+            assert!(readme.contains(readme_says) && !readme.contains('{'), "{readme}");
         }
     }
 

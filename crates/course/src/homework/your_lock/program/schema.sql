@@ -1,4 +1,4 @@
--- The done marks: one row for each tick that a job has paid.
+-- The done marks: one row for each tick that a job has paid, and one for the tick before its first start.
 create table if not exists done_ticks (
     job text,
     tick timestamptz,
