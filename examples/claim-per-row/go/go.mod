@@ -1,0 +1,5 @@
+module job
+
+go 1.26.0
+
+require github.com/jackc/pgx/v5 v5.13.0
