@@ -5,7 +5,7 @@ create table if not exists shedlock (
     locked_by varchar(255) not null
 );
 
-create table done_marks (
+create table if not exists done_marks (
     name text primary key,
     -- All ticks up to this time are paid. Raise an alarm if it stops moving.
     done_until timestamptz not null,

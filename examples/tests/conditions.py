@@ -4,15 +4,16 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from itertools import pairwise
 from zoneinfo import ZoneInfo
 
 import wrong_clock
-from clock import seconds, ticks_follow_the_calendar_and_the_clock_changes
+from clock import DAILY, daily_ticks, ticks_and_keys_follow_the_calendar_and_the_clock_changes
 from lab import VIRTUAL_THREADS, Lab
 from network import ENDLESS_BODY, ENDLESS_HEADERS, HANG_UP, Fate, Trap
-from processes import PATIENCE_S, until
-from programs import Job, Language, Program, has_virtual_threads
+from processes import PATIENCE_S, free_port, is_open, until
+from programs import Job, Language, Program, has_virtual_threads, output
 from stores import Postgres, Redis
 
 Test = Callable[[Lab], None]
@@ -25,7 +26,7 @@ JOBS = [
     FREQUENT,
     replace(NIGHTLY, name="outage"),
     replace(NIGHTLY, name="owed"),
-    Job("berlin", "0 0 2 25-31 3,10 *", "Europe/Berlin"),
+    *(Job(f"daily-{number}") for number in range(len(DAILY))),
     Job("hanging", longest_run_s=2),
     Job("cancelled-overlong", lease_s=60, longest_run_s=2),
     *(Job(name) for name in ("failing", "long", "manual", "poison", "emptied", "unanswered", "stopped", "begun")),
@@ -37,6 +38,7 @@ BAD_SCHEDULES = [
     Job("bad-zone-each-second", "* * * * * *", "Europe/Atlantis"),
 ]
 NO_ZONE = Job("no-zone", zone="")
+EACH_SECOND = {"SETTLE_CRON": "* * * * * *"}
 
 
 def the_first_start_waits_for_the_next_tick(lab: Lab) -> None:
@@ -133,6 +135,7 @@ def run_now_runs_once_and_keeps_the_schedule(lab: Lab) -> None:
     lab.await_payments("manual", 1)
     lab.expect("manual", lab.account("manual").ticks[:1])
     assert lab.next_tick("manual") == planned
+    assert not lab.is_lease or lab.account("manual").keys == [f"manual-{lab.account('manual').ticks[0]}"]
 
 
 def a_failing_tick_can_be_skipped(lab: Lab) -> None:
@@ -182,13 +185,74 @@ def only_a_lease_runs_old_ticks_after_an_outage(lab: Lab) -> None:
 
 
 def each_day_of_a_clock_change_is_paid_once(lab: Lab) -> None:
-    first = seconds("2025-03-25T01:00")
-    lab.store.set_time("berlin", "first_tick", first)
-    lab.make_due("berlin", first)
-    lab.await_payments("berlin", 14)
-    paid = [datetime.fromtimestamp(tick, ZoneInfo("Europe/Berlin")) for tick in lab.account("berlin").ticks[:14]]
-    days = [(month, day, 3 if (month, day) == (3, 30) else 2) for month in (3, 10) for day in range(25, 32)]
-    assert [(tick.month, tick.day, tick.hour) for tick in paid] == days, paid
+    for number, (cron, zone) in enumerate(DAILY):
+        job = f"daily-{number}"
+        first, days = daily_ticks(cron, zone)
+        until(f"the plan of {job}", partial(lab.next_tick, job))
+        lab.store.set_schedule(job, f"{cron} {zone}", first)
+        lab.await_payments(job, len(days))
+        assert lab.account(job).keys[: len(days)] == [f"{job}-{day}" for day in days], zone
+
+
+def a_day_whose_hour_moves_is_not_paid_again(lab: Lab) -> None:
+    """A lease sends the same key again, and a claim does not run again."""
+    zone = f"Etc/GMT{datetime.now(UTC).hour - 12:+}"  # where it is noon
+
+    def daily(tick: int) -> Job:
+        return Job("moved", datetime.fromtimestamp(tick, ZoneInfo(zone)).strftime("%-S %-M %-H * * *"), zone)
+
+    first = int(time.time()) - 1
+    lab.start("before", [daily(first)])
+    until("the plan", lambda: lab.next_tick("moved"))
+    lab.expect("moved", [lab.make_due("moved", first)])
+    lab.stop("before")
+
+    second = first + 1
+    lab.start("after", [daily(second)])
+    until("the new schedule", lambda: lab.next_tick("moved") == second + 86400)
+    lab.make_due("moved", second)
+    lab.expect("moved", [first, second] if lab.is_lease else [first])
+    lab.stop("after")
+    assert not lab.is_lease or set(lab.account("moved").keys) == {f"moved-{datetime.now(ZoneInfo(zone)).date()}"}
+
+
+def only_a_redis_that_keeps_its_data_lets_the_job_start(lab: Lab) -> None:
+    assert isinstance(lab.store, Redis)
+    durable = "--appendonly yes --rename-command CONFIG hidden"
+    cases = [
+        ("no-file", "", {}, False),
+        ("evicting", f"{durable} --maxmemory 100mb --maxmemory-policy allkeys-lru", {}, False),
+        ("accepted", "", {"TICKS_ACCEPT_DATA_LOSS": "true"}, True),
+        ("volatile", f"{durable} --maxmemory 100mb --maxmemory-policy volatile-lru", {}, True),
+    ]
+    for name, options, settings, starts in cases:
+        port = free_port()
+        (lab.program.folder / name).mkdir()
+        lab.store.launch(port, lab.program.folder / name, options)
+        until("Redis", partial(is_open, port))
+
+        lab.launch(name, lab.program.shipped, lab.store.variables(port) | settings | EACH_SECOND, name)
+        if starts:
+            lab.await_payments(name, 1)
+            lab.stop(name)
+        else:
+            assert lab.replicas[name].wait(PATIENCE_S) and "CONFIG SET appendonly yes" in lab.log(name), name
+
+
+def a_redis_that_is_down_at_the_start_is_checked_before_the_first_tick(lab: Lab) -> None:
+    assert isinstance(lab.store, Redis)
+    port = free_port()
+    lab.launch("early", lab.program.shipped, lab.store.variables(port) | EACH_SECOND, "early")
+    until("the start", lambda: "Redis does not answer" in lab.log("early"))
+
+    (lab.program.folder / "early").mkdir()
+    lab.store.launch(port, lab.program.folder / "early", "")
+    until("four refusals", lambda: lab.log("early").count("CONFIG SET appendonly yes") >= 4)
+    assert not lab.account("early").payments
+
+    output(f"{lab.store.product}-cli", "-p", str(port), "CONFIG", "SET", "appendonly", "yes")
+    lab.await_payments("early", 1)
+    lab.stop("early")
 
 
 def a_transactional_job_may_be_slow_and_roll_back(lab: Lab) -> None:
@@ -295,6 +359,7 @@ def a_changed_schedule_first_pays_what_the_old_one_owes(lab: Lab) -> None:
     lab.start("D", [Job("owed", f"0 0 {(HOUR - 1) % 24} * * *", "Etc/UTC")])
     until("the new schedule", lambda: lab.next_tick("owed") == planned + 2 * 3600)
     lab.expect("owed", [owed[0], *owed])
+    assert lab.account("owed").keys[1:] == [f"owed-{datetime.fromtimestamp(tick, UTC).date()}" for tick in owed]
 
 
 def a_deployment_finishes_the_job_and_then_changes_the_schedule(lab: Lab) -> None:
@@ -390,13 +455,14 @@ def a_job_that_is_switched_off_pays_nothing_and_only_a_lease_catches_up(lab: Lab
 def stages(program: Program) -> list[list[Test]]:
     """The tests of a stage run at the same time. One that disturbs the whole store or a replica runs alone."""
     together: list[Test] = [
-        ticks_follow_the_calendar_and_the_clock_changes,
+        ticks_and_keys_follow_the_calendar_and_the_clock_changes,
         the_shipped_job_posts_and_accepts_only_2xx,
         only_a_lease_retries_and_it_backs_off,
         only_a_lease_runs_old_ticks_after_an_outage,
         a_job_may_take_longer_than_its_lease,
         run_now_runs_once_and_keeps_the_schedule,
         an_emptied_store_repeats_nothing,
+        a_day_whose_hour_moves_is_not_paid_again,
     ]
     alone: list[Test] = [a_race_with_lost_answers_pays_once]
     # On Redis, the Java helper uses the application's connection, and leaves its timeouts to the application.
@@ -417,6 +483,10 @@ def stages(program: Program) -> list[list[Test]]:
         if program.language is Language.JAVA:
             together.append(a_transactional_job_may_be_slow_and_roll_back)
     else:
+        together += [
+            only_a_redis_that_keeps_its_data_lets_the_job_start,
+            a_redis_that_is_down_at_the_start_is_checked_before_the_first_tick,
+        ]
         alone += [a_killed_redis_repeats_nothing, the_jobs_go_on_after_a_switchover]
     alone.append(a_deployment_finishes_the_job_and_then_changes_the_schedule)
     if program.recipe.is_lease:

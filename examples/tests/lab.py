@@ -17,6 +17,15 @@ AWKWARD_SETTINGS = {
     "SPRING_DATASOURCE_HIKARI_AUTOCOMMIT": "false",
     "SPRING_DATASOURCE_HIKARI_MAXIMUMPOOLSIZE": "1",
 }
+# The shipped jobs run once a night, so a test scales their times down.
+SHORT_TIMES = {
+    "SETTLE_CRON": "*/10 * * * * *",
+    "SETTLE_LEASE_S": "12",
+    "SETTLE_LOCK_AT_MOST": "30s",
+    "SETTLE_LOCK_AT_LEAST": "3s",
+    "MAILS_TIME_LIMIT_S": "4",
+    "PAYOUTS_RETRY_DELAY": "1s",
+}
 SHORT_SHUTDOWN = {"SPRING_LIFECYCLE_TIMEOUTPERSHUTDOWNPHASE": "1s"}
 VIRTUAL_THREADS = {"SPRING_THREADS_VIRTUAL_ENABLED": "true", "SPRING_MAIN_KEEPALIVE": "true"}
 
@@ -42,7 +51,8 @@ class Lab:
         log = self.program.folder / f"{replica}.log"
         # The ShedLock job's properties set the time for a shutdown.
         awkward = AWKWARD_SETTINGS | ({} if self.program.recipe is Recipe.SHEDLOCK else SHORT_SHUTDOWN)
-        self.replicas[replica] = self.stack.enter_context(running(command, log, awkward | bank | variables))
+        settings = SHORT_TIMES | awkward | bank | variables
+        self.replicas[replica] = self.stack.enter_context(running(command, log, settings))
 
     def launch_driver(self, replica: str, jobs: Iterable[Job], **settings: str) -> None:
         lines = "\n".join(str(job) for job in [*jobs, Job(replica)])

@@ -1,15 +1,20 @@
 """A bank that checks no key, and a link to the store that can hold or lose a message."""
 
 import socket
+import ssl
+import subprocess
 import threading
 import time
 from collections import defaultdict
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum, auto
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from socketserver import BaseRequestHandler, ThreadingTCPServer
+from urllib.parse import parse_qsl
 
 HANG_UP = 0
 # Two answers with the status 200 that never end: they go on with one byte each second.
@@ -23,6 +28,7 @@ class Payment:
     tick: int
     key: str | None
     at: float
+    body: str
 
 
 class Account:
@@ -39,9 +45,13 @@ class Account:
     def ticks(self) -> list[int]:
         return [payment.tick for payment in self.payments]
 
+    @property
+    def keys(self) -> list[str | None]:
+        return [payment.key for payment in self.payments]
+
 
 class Bank(ThreadingHTTPServer):
-    """Takes POST /REPLICA/JOB/run?slot=TICK. Each GET is answered by a login page."""
+    """Takes POST /REPLICA/JOB/run?slot=TICK. An `item` has an account of its own. Each GET gets a login page."""
 
     request_queue_size = 64
 
@@ -55,12 +65,16 @@ class Teller(BaseHTTPRequestHandler):
     server: Bank
 
     def do_POST(self) -> None:
-        path, slot = self.path.split("?slot=")
+        path, query = self.path.split("?")
         _, replica, job, _ = path.split("/")
+        values = dict(parse_qsl(query))
+        slot = values.get("slot", "0")
         tick = int(slot if slot.isdigit() else datetime.fromisoformat(slot).timestamp())
-        account = self.server.accounts[job]
+        body = self.rfile.read(int(self.headers["Content-Length"] or 0)).decode()
+
+        account = self.server.accounts[values.get("item", job)]
         status = account.statuses.pop(0) if account.statuses else 200
-        account.payments.append(Payment(replica, tick, self.headers["Idempotency-Key"], time.time()))
+        account.payments.append(Payment(replica, tick, self.headers["Idempotency-Key"], time.time(), body))
         account.gate.wait()
         if status == ENDLESS_HEADERS:
             self.trickle(b"HTTP/1.1 200 OK\r\nPadding: ")
@@ -87,6 +101,21 @@ class Teller(BaseHTTPRequestHandler):
             self.send_header("Content-Length", "0")
             self.send_header("Connection", "close")
             self.end_headers()
+
+
+@contextmanager
+def untrusted_receiver(folder: Path) -> Iterator[str]:
+    """Yields the URL of a bank that has signed its own certificate."""
+    request = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bank -keyout key.pem -out certificate.pem"
+    subprocess.run(request.split(), cwd=folder, capture_output=True, check=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(folder / "certificate.pem", folder / "key.pem")
+
+    with Bank() as bank:
+        bank.socket = context.wrap_socket(bank.socket, server_side=True)
+        threading.Thread(target=bank.serve_forever, daemon=True).start()
+        yield f"https://127.0.0.1:{bank.server_port}"
+        bank.shutdown()
 
 
 class Fate(Enum):

@@ -22,14 +22,21 @@ class Recipe(Enum):
     REDIS_LEASE = "redis-lease"
     REDIS_CLAIM = "redis-claim"
     SHEDLOCK = "shedlock"
+    OUTBOX = "claim-per-row"
+    OUTBOX_NO_KEY = "claim-per-row-no-key"
+    BATCH = "claim-per-row-batch"
+
+    @property
+    def is_outbox(self) -> bool:
+        return self in (Recipe.OUTBOX, Recipe.OUTBOX_NO_KEY)
 
     @property
     def is_lease(self) -> bool:
-        return self in (Recipe.DATABASE_LEASE, Recipe.REDIS_LEASE, Recipe.SHEDLOCK)
+        return self in (Recipe.DATABASE_LEASE, Recipe.REDIS_LEASE, Recipe.SHEDLOCK, Recipe.BATCH)
 
     @property
     def on_postgres(self) -> bool:
-        return self in (Recipe.DATABASE_LEASE, Recipe.CLAIM_PER_TICK, Recipe.SHEDLOCK)
+        return self not in (Recipe.REDIS_LEASE, Recipe.REDIS_CLAIM)
 
 
 class Language(Enum):
@@ -93,11 +100,35 @@ def libraries(manifest: Path, *install: str) -> Path:
 
 
 def add_driver(name: str, recipe: Recipe, folder: Path) -> None:
-    lines = (EXAMPLES / "tests/drivers" / name).read_text().splitlines()
+    """A batch needs no driver."""
+    if recipe is Recipe.BATCH:
+        return
+    lines = (EXAMPLES / "tests/drivers" / ("rows" if recipe.is_outbox else "") / name).read_text().splitlines()
     lines = [line for line in lines if recipe.is_lease or not line.endswith("lease only")]
     lines = [line for line in lines if recipe.on_postgres or not line.endswith("Postgres only")]
+    text = "\n".join(lines)
+    for helper in folder.rglob("*Ticks.java"):
+        text = re.sub(r"\bTicks\b", helper.stem, text)
     folder.mkdir(exist_ok=True)
-    (folder / name).write_text("\n".join(lines))
+    (folder / name).write_text(text)
+
+
+def drop_key(folder: Path) -> None:
+    """Makes the changes of the `-no-key` version."""
+    [job] = [*folder.glob("job.*"), *folder.rglob("SendMails.java")]
+    text = re.sub(r".*Idempotency-Key.*\n", "", job.read_text())
+    job.write_text(re.sub(r"(akesKeys(:| =)) true", r"\1 false", text).replace("takes_keys=True", "takes_keys=False"))
+
+
+def jars(pom: Path) -> str:
+    return f"{libraries(pom, 'mvn', '-B', '-DoutputDirectory=lib', 'dependency:copy-dependencies')}/lib/*"
+
+
+def compile_java(folder: Path, jars: str) -> list[str]:
+    """Returns the command that runs a class."""
+    path = f"classes:src/main/resources:{jars}"
+    output("javac", "-J-XX:TieredStopAtLevel=1", "-cp", path, "-d", "classes", *folder.rglob("*.java"), folder=folder)
+    return ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path]
 
 
 def build_go(folder: Path) -> None:
@@ -120,21 +151,19 @@ def build_go(folder: Path) -> None:
 
 def build(recipe: Recipe, language: Language, folder: Path) -> Program:
     built = shutil.ignore_patterns("node_modules", "lib", "target", "app")
-    source = EXAMPLES / recipe.value
+    source = EXAMPLES / recipe.value.removesuffix("-no-key")
     shutil.copytree(source if recipe is Recipe.SHEDLOCK else source / language.value, folder, ignore=built)
+    if recipe is Recipe.OUTBOX_NO_KEY:
+        drop_key(folder)
     match language:
         case Language.JAVA:
-            jars = libraries(folder / "pom.xml", "mvn", "-B", "-DoutputDirectory=lib", "dependency:copy-dependencies")
             if recipe is Recipe.SHEDLOCK:
                 shutil.copytree(EXAMPLES / "tests/drivers/shedlock", folder / "drivers")
             else:
                 add_driver("Driver.java", recipe, folder)
-                if recipe.on_postgres:
+                if recipe.on_postgres and not recipe.is_outbox:
                     add_driver("SlowTransaction.java", recipe, folder)
-            path = f"classes:src/main/resources:{jars}/lib/*"
-            sources = folder.rglob("*.java")
-            output("javac", "-J-XX:TieredStopAtLevel=1", "-cp", path, "-d", "classes", *sources, folder=folder)
-            java = ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path]
+            java = compile_java(folder, jars(folder / "pom.xml"))
             commands = [[*java, f"com.example.demo.{name}"] for name in ("DemoApplication", "Driver")]
         case Language.PYTHON:
             pip = [sys.executable, "-m", "pip", "install", "--target", "lib", "-r", "requirements.txt"]
@@ -145,9 +174,9 @@ def build(recipe: Recipe, language: Language, folder: Path) -> Program:
             modules = libraries(folder / "package.json", "npm", "install", "--no-audit", "--ignore-scripts")
             (folder / "node_modules").symlink_to(modules / "node_modules")
             add_driver("driver.mjs", recipe, folder)
-            commands = [["node", "job.mjs"], ["node", "driver.mjs"]]
+            commands = [["node", "main.mjs" if recipe.is_outbox else "job.mjs"], ["node", "driver.mjs"]]
         case Language.GO:
-            add_driver("driver.go", recipe, folder / "driver")
+            add_driver("driver.go", recipe, folder if recipe.is_outbox else folder / "driver")
             build_go(folder)
-            commands = [["bin/job"], ["bin/driver"]]
+            commands = [["bin/job"], ["env", "DRIVER=true", "bin/job"] if recipe.is_outbox else ["bin/driver"]]
     return Program(recipe, language, folder, *commands)

@@ -12,12 +12,16 @@ from itertools import product
 from pathlib import Path
 from subprocess import SubprocessError
 
+import claim_per_row
+import one_service
 import shedlock
 from conditions import Test, stages
 from lab import Lab
 from programs import Language, Program, Recipe, build, has_virtual_threads
 from stores import PGBOUNCER, postgres_server
 from wrong_clock import FAKETIME
+
+ONE_SERVICE = "one-service-java"
 
 
 def passes(lab: Lab, test: Test) -> bool:
@@ -31,12 +35,24 @@ def passes(lab: Lab, test: Test) -> bool:
     return True
 
 
+def stages_of(program: Program) -> list[list[Test]]:
+    if program.folder.name == ONE_SERVICE:
+        return [[one_service.each_job_runs_beside_the_others]]
+    if program.recipe is Recipe.SHEDLOCK:
+        return shedlock.STAGES
+    if program.recipe is Recipe.BATCH:
+        return claim_per_row.BATCH_STAGES
+    if program.recipe.is_outbox:
+        return claim_per_row.OUTBOX_STAGES
+    return stages(program)
+
+
 def test_program(program: Program, postgres_port: int) -> list[bool]:
     """Ends after a stage that has failed, because the later ones build on it."""
     results: list[bool] = []
     with ExitStack() as stack:
         lab = Lab(program, postgres_port, stack)
-        for stage in shedlock.STAGES if program.recipe is Recipe.SHEDLOCK else stages(program):
+        for stage in stages_of(program):
             with ThreadPoolExecutor(len(stage)) as threads:
                 results += threads.map(partial(passes, lab), stage)
             if not all(results):
@@ -50,7 +66,7 @@ def test_program(program: Program, postgres_port: int) -> list[bool]:
 def main() -> int:
     helpers: list[Recipe] = [recipe for recipe in Recipe if recipe is not Recipe.SHEDLOCK]
     forms = {f"{recipe.value}-{language.value}": (recipe, language) for recipe, language in product(helpers, Language)}
-    forms["shedlock-java"] = (Recipe.SHEDLOCK, Language.JAVA)
+    forms["shedlock-java"] = forms[ONE_SERVICE] = (Recipe.SHEDLOCK, Language.JAVA)
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help="a part of a name, such as java or redis-claim-go")
     parts = parser.parse_args().parts or [""]
@@ -73,10 +89,12 @@ def main() -> int:
         runs = []
         for name in names:
             recipe, language = forms[name]
-            if shutil.which(language.tool):
-                runs.append(threads.submit(test_program, build(recipe, language, Path(folder, name)), port))
-            else:
+            if not shutil.which(language.tool):
                 print(f"skipped: {name} needs {language.tool}")
+                continue
+            path = Path(folder, name)
+            program = one_service.build(path) if name == ONE_SERVICE else build(recipe, language, path)
+            runs.append(threads.submit(test_program, program, port))
         results = [result for run in runs for result in run.result()]
     failed = results.count(False)
     print(f"test result: {'FAILED' if failed else 'ok'}. {results.count(True)} passed; {failed} failed")

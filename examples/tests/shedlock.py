@@ -3,13 +3,15 @@
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 
 import wrong_clock
+from clock import DAILY, daily_ticks
 from conditions import BAD_SCHEDULES, HOUR, NIGHTLY, NO_ZONE, Test, set_trap
 from lab import VIRTUAL_THREADS, Lab
 from network import ENDLESS_BODY, ENDLESS_HEADERS, HANG_UP, Fate, Trap
 from processes import PATIENCE_S, until
-from programs import has_virtual_threads
+from programs import has_virtual_threads, output
 from stores import Postgres
 
 JOB = "settle-invoices"
@@ -48,22 +50,24 @@ def mark(lab: Lab, job: str = JOB) -> float:
 
 
 def owe(lab: Lab, days: int) -> list[int]:
-    """Sets the mark back, under the job's lock so that no retry moves it meanwhile. Returns the ticks since then."""
+    """Sets the mark back, and returns the ticks since then."""
     lab.account(JOB).payments.clear()
-    take = "update shedlock set lock_until = 'infinity' where lock_until <= timezone('utc', now()) returning 1"
-    until("the lock", lambda: store(lab).sql(take))
-    store(lab).sql(f"delete from invoices; update done_marks set done_until = to_timestamp({LATEST - days * DAY})")
-    store(lab).sql("update shedlock set lock_until = locked_at")
+    store(lab).sql("delete from invoices")
+    store(lab).set_mark(NIGHTLY.cron, "UTC", LATEST - days * DAY)
     return [LATEST - day * DAY for day in reversed(range(days))]
+
+
+def await_rest(lab: Lab) -> None:
+    end = time.time() + 2
+    until("a retry that finds nothing to pay", lambda: mark(lab) > end)
 
 
 def expect(lab: Lab, ticks: list[int]) -> None:
     """The job comes to rest with exactly these payments."""
-    end = time.time() + 2
-    until("a retry that finds nothing to pay", lambda: mark(lab) > end)
+    await_rest(lab)
     account = lab.account(JOB)
     assert account.ticks == ticks, f"it paid {account.ticks} instead of {ticks}"
-    assert all(payment.key == f"{JOB}-{payment.tick}" for payment in account.payments)
+    assert account.keys == [f"{JOB}-{datetime.fromtimestamp(tick, UTC).date()}" for tick in ticks]
 
 
 def run_switched_off(lab: Lab, replica: str) -> None:
@@ -96,6 +100,23 @@ def the_first_start_waits_for_the_next_tick_and_a_slow_job_blocks_no_retry(lab: 
 
 def old_ticks_run_in_order_after_an_outage(lab: Lab) -> None:
     expect(lab, owe(lab, 3))
+
+
+def each_day_of_a_clock_change_is_paid_once(lab: Lab) -> None:
+    for cron, zone in DAILY:
+        first, days = daily_ticks(cron, zone)
+        lab.account(JOB).payments.clear()
+        store(lab).set_mark(cron, zone, first - 1)
+        await_rest(lab)
+        assert lab.account(JOB).keys[: len(days)] == [f"{JOB}-{day}" for day in days], zone
+
+
+def the_applications_connections_and_lock_times_stay_as_they_are(lab: Lab) -> None:
+    variables = lab.store.variables(lab.store.port)
+    assert output(*lab.program.driver, folder=lab.program.folder, **variables).endswith("auto-commit: false")
+    assert mark(lab, "short"), "the mark was not committed"
+    assert store(lab).sql("select lock_until - locked_at from shedlock where name = 'renewed'") == "00:00:30"
+    store(lab).sql("delete from shedlock; delete from done_marks")
 
 
 def only_2xx_is_paid_and_a_failure_rolls_back(lab: Lab) -> None:
@@ -263,10 +284,12 @@ def a_deployment_does_so_with_virtual_threads_too(lab: Lab) -> None:
 
 
 STAGES: list[list[Test]] = [
+    [the_applications_connections_and_lock_times_stay_as_they_are],
     [a_bad_schedule_stops_the_start_and_is_never_stored],
     [a_job_that_begins_switched_off_stores_nothing],
     [the_first_start_waits_for_the_next_tick_and_a_slow_job_blocks_no_retry],
     [old_ticks_run_in_order_after_an_outage],
+    [each_day_of_a_clock_change_is_paid_once],
     [only_2xx_is_paid_and_a_failure_rolls_back],
     [a_job_may_take_longer_than_its_lease],
     [a_failed_renewal_is_logged_and_tried_again],

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from processes import SERVER_USER, free_port, is_open, running, until
+from processes import SERVER_USER, Process, free_port, is_open, running, until
 from programs import EXAMPLES, Program, output
 
 PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
@@ -53,7 +53,8 @@ class Postgres:
         self.table = "ticks_leases" if program.recipe.is_lease else "ticks_claims"
         output(postgres_program("createdb"), "-h127.0.0.1", f"-p{port}", "-Ulab", self.database)
         self.psql = [str(postgres_program("psql")), "-XAtq", self.variables(port)["STORE_URL"]]
-        self.sql("create schema app; create table invoices (tick bigint);" + (self.folder / "schema.sql").read_text())
+        tables = "".join(file.read_text() for file in self.folder.glob("*.sql"))
+        self.sql(f"create schema app; create table invoices (tick bigint); {tables}")
 
     def variables(self, port: int, options: str = "&options=-csearch_path%3Dapp") -> dict[str, str]:
         url = f"postgresql://127.0.0.1:{port}/{self.database}?user=lab&sslmode=disable{options}"
@@ -89,6 +90,20 @@ class Postgres:
     def forget(self, job: str) -> None:
         self.sql(f"delete from {self.table} where name = '{job}'")
 
+    def set_schedule(self, job: str, schedule: str, first: int) -> None:
+        """Makes another schedule owe all its ticks from `first` on."""
+        self.sql(
+            f"update ticks_leases set schedule = '{schedule}', seen_at = to_timestamp({first - 1}), "
+            f"first_tick = to_timestamp({first}), next_tick = to_timestamp({first}) where name = '{job}'"
+        )
+
+    def set_mark(self, cron: str, zone: str, since: int) -> None:
+        """Sets the mark back, under the job's lock so that no retry moves it meanwhile."""
+        take = "update shedlock set lock_until = 'infinity' where lock_until <= timezone('utc', now()) returning 1"
+        until("the lock", lambda: self.sql(take))
+        self.sql(f"update done_marks set done_until = to_timestamp({since}), cron = '{cron}', zone = '{zone}'")
+        self.sql("update shedlock set lock_until = locked_at")
+
     def operate(self, task: str, job: str, time: int = 0) -> None:
         statement = documented(task)[0].replace("ticks_leases", self.table)
         self.sql(statement.replace("NAME", job).replace("TIME", str(time)))
@@ -114,9 +129,12 @@ class Redis:
         self.product = "redis" if shutil.which("redis-server") else "valkey"
         self.start()
 
+    def launch(self, port: int, folder: Path, options: str) -> Process:
+        command = f"{self.product}-server --bind 127.0.0.1 --port {port} {options}"
+        return self.stack.enter_context(running(command.split(), folder / "redis.log"))
+
     def start(self) -> None:
-        command = f"{self.product}-server --bind 127.0.0.1 --port {self.port} --appendonly yes --appendfsync always"
-        self.process = self.stack.enter_context(running(command.split(), self.folder / "redis.log"))
+        self.process = self.launch(self.port, self.folder, "--appendonly yes --appendfsync always")
         until("Redis", lambda: is_open(self.port) and self.call("PING") == "PONG")
 
     def switch_over(self) -> None:
@@ -125,8 +143,7 @@ class Redis:
         self.folder /= "standby"
         self.folder.mkdir()
         self.call("CONFIG", "SET", "repl-diskless-sync-delay", "0")
-        command = f"{self.product}-server --bind 127.0.0.1 --port {port} --replicaof 127.0.0.1 {self.port}"
-        self.process = self.stack.enter_context(running(command.split(), self.folder / "redis.log"))
+        self.process = self.launch(int(port), self.folder, f"--appendonly yes --replicaof 127.0.0.1 {self.port}")
         until("the standby", lambda: self.call("FAILOVER", "TO", "127.0.0.1", port) == "OK")
         self.port = int(port)
         until("the new primary", lambda: self.call("ROLE").startswith("master"))
@@ -145,6 +162,10 @@ class Redis:
 
     def set_time(self, job: str, field: str, seconds: int) -> None:
         self.call("HSET", self.prefix + job, field, str(seconds))
+
+    def set_schedule(self, job: str, schedule: str, first: int) -> None:
+        times = ["seen_at", first - 1, "first_tick", first, "next_tick", first]
+        self.call("HSET", self.prefix + job, "schedule", schedule, *map(str, times))
 
     def forget(self, job: str) -> None:
         self.call("DEL", self.prefix + job)

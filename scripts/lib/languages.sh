@@ -8,7 +8,7 @@ PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
 PYTHON_SOURCES=(gallery/locks/redis_py_asyncio.py gallery/schedulers/{apscheduler/scheduler,celery-redbeat/tasks}.py)
 PYTHON_SOURCES+=(server/tests/testers/own/several.py crates/course/src/homework/your_lock/program/job.py)
 PYTHON_TESTS=(server/tests/testers/own/advisory.py server/tests/testers/own/planted.py)
-RECIPES=(database-lease claim-per-tick redis-lease redis-claim)
+RECIPES=(database-lease claim-per-tick redis-lease redis-claim claim-per-row claim-per-row-batch)
 # Version 10.17 needs Node 22.
 ESLINT_VERSION=10.8.0
 ESLINT_PACKAGES=("eslint@$ESLINT_VERSION" @eslint/js@10.0.1)
@@ -55,6 +55,7 @@ lint_python() {
     # The recipes have the same module names, so mypy takes only one at a time.
     for recipe in "${RECIPES[@]}"; do check_types "examples/$recipe/python/"*.py; done
     check_types examples/tests/*.py examples/tests/drivers/driver.py examples/database-lease/python/ticks.py
+    check_types examples/tests/drivers/rows/driver.py examples/claim-per-row/python/{job,rows}.py
 }
 
 check_types() {
@@ -94,11 +95,14 @@ check_applications() {
     mkdir -p "$copies"
     cp -r "$ROOT"/gallery/schedulers/* "$ROOT"/examples/*/ "$copies"
     cp "$copies"/tests/drivers/shedlock/*.java "$copies/shedlock"
-    # The other drivers of the recipes' tests are written for this recipe.
+    # The other drivers of the recipes' tests are written for these recipes.
     mkdir -p "$copies/database-lease/go/driver"
     cp "$copies"/tests/drivers/*.go "$copies/database-lease/go/driver"
     cp "$copies"/tests/drivers/*.java "$copies/database-lease/java"
     cp "$copies"/tests/drivers/*.mjs "$copies/database-lease/node"
+    cp "$copies"/tests/drivers/rows/*.go "$copies/claim-per-row/go"
+    cp "$copies"/tests/drivers/rows/*.java "$copies/claim-per-row/java"
+    cp "$copies"/tests/drivers/rows/*.mjs "$copies/claim-per-row/node"
     if ! have "$tool"; then
         skip "$title" "$tool is not installed"
     elif (in_each "$copies" "$fetch" "$@"); then
@@ -146,6 +150,6 @@ lint_go() {
 lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
     "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
-        gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/*.mjs \
+        gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/{,rows/}*.mjs \
         public/{hydrate,load,status,translation}.js server/tests/browser/layout/*.js
 }

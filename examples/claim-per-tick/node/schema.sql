@@ -6,6 +6,6 @@ create table ticks_claims (
     seen_at timestamptz not null default clock_timestamp(),
     -- The oldest unclaimed tick. Raise an alarm if it is more than a minute old.
     next_tick timestamptz(0) not null,
-    -- The random id of the latest claim.
+    -- The key of the latest claimed tick, and a random id.
     owner text
 );

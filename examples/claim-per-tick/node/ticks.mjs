@@ -43,11 +43,16 @@ const PLAN = `
     and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
   returning 1`;
 // Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+// An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
 const CLAIM = `
-  update ticks_claims set owner = @owner, seen_at = clock_timestamp(),
-    next_tick = case when owner = @owner then next_tick else to_timestamp(@following) end
-  where name = @name and (owner = @owner or (schedule = @schedule and next_tick = to_timestamp(@due)))
-  returning 1`;
+  with moved as (
+    update ticks_claims set seen_at = clock_timestamp(),
+      owner = case when starts_with(owner, @key || ' ') then owner else @owner end,
+      next_tick = case when owner = @owner then next_tick else to_timestamp(@following) end
+    where name = @name
+      and (owner = @owner or (schedule = @schedule and next_tick = to_timestamp(@due)))
+    returning owner)
+  select 1 from moved where owner = @owner`;
 
 /**
  * Runs the jobs side by side. Resolves when `stopping` has aborted and the running jobs have ended.
@@ -88,12 +93,7 @@ export function next({ cron, zone }, after) {
   };
   if (everyHour) return match(after);
 
-  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
-  /** @param {number} time */
-  const offset = (time) => {
-    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
-    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
-  };
+  const offset = offsets(zone);
   for (let local = match(after + offset(after)); ; local = match(local)) {
     // Find the first moment at which the zone's clocks show this time or a later one.
     const minute = local - (local % 60);
@@ -102,6 +102,33 @@ export function next({ cron, zone }, after) {
     tick = Math.max(tick, local - offset(tick));
     if (tick > after) return tick;
   }
+}
+
+/**
+ * Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date, so
+ * a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+ * @param {Job} job
+ * @param {number} tick
+ */
+export function keyOf(job, tick) {
+  const times = new Cron(job.cron, { mode: "5-or-6-parts", utcOffset: 0 });
+  const before = date(tick - 1 + offsets(job.zone)(tick - 1));
+  const [[day, time], [, followingTime]] = times.nextRuns(2, before).map((local) => local.toISOString().split("T"));
+
+  return `${job.name}-${followingTime === time && next(job, tick - 1) === tick ? day : tick}`;
+}
+
+/**
+ * Returns a function that says by how many seconds the zone is ahead of UTC at a time.
+ * @param {string} zone
+ * @returns {(time: number) => number}
+ */
+function offsets(zone) {
+  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
+  return (time) => {
+    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
+    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
+  };
 }
 
 /** Runs one job. Times are seconds since 1970, by the store's clock. */
@@ -150,7 +177,8 @@ class Runner {
       latest = following;
       following = next(this.job, latest);
     }
-    if (!(await this.insist(CLAIM, { due, following, owner: randomUUID() }))) return false;
+    const key = keyOf(this.job, latest);
+    if (!(await this.insist(CLAIM, { due, following, key, owner: `${key} ${randomUUID()}` }))) return false;
     const tooLate = now - latest > MAX_DELAY_SECONDS;
     if (tooLate || latest !== due) this.warn(`missed ticks from ${date(due).toISOString()} on`);
     if (tooLate) return false;

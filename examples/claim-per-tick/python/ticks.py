@@ -8,7 +8,7 @@ your slowest run: Kubernetes kills after 30 s by default.
 If Postgres loses a write, as in a failover to an asynchronous standby, a tick can run again.
 """
 
-import inspect
+import asyncio
 import logging
 import socket
 import threading
@@ -51,11 +51,16 @@ PLAN = """
       and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
     returning 1"""
 # Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+# An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
 CLAIM = """
-    update ticks_claims set owner = %(owner)s, seen_at = clock_timestamp(),
-      next_tick = case when owner = %(owner)s then next_tick else to_timestamp(%(following)s) end
-    where name = %(name)s and (owner = %(owner)s or (schedule = %(schedule)s and next_tick = to_timestamp(%(due)s)))
-    returning 1"""
+    with moved as (
+      update ticks_claims set seen_at = clock_timestamp(),
+        owner = case when starts_with(owner, %(key)s || ' ') then owner else %(owner)s end,
+        next_tick = case when owner = %(owner)s then next_tick else to_timestamp(%(following)s) end
+      where name = %(name)s
+        and (owner = %(owner)s or (schedule = %(schedule)s and next_tick = to_timestamp(%(due)s)))
+      returning owner)
+    select 1 from moved where owner = %(owner)s"""
 
 
 @dataclass(frozen=True)
@@ -64,12 +69,10 @@ class Job:
     cron: str
     zone: str
     # Gets the planned time, and raises if the work has failed.
-    run: Callable[[datetime], None]
+    run: Callable[[datetime], object]
 
     def __post_init__(self) -> None:
         self.next(int(time.time()))  # a bad schedule stops the start
-        if inspect.iscoroutinefunction(self.run):
-            raise TypeError("nothing would await this job: wrap it in a function that calls asyncio.run")
 
     def next(self, after: int) -> int:
         """
@@ -87,6 +90,18 @@ class Job:
             if local.timestamp() > after:
                 return int(local.timestamp())
         raise ValueError(f"{self.cron} has no next tick")
+
+    def key(self, tick: int) -> str:
+        """
+        Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local
+        date, so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time
+        instead.
+        """
+        times = CronSim(self.cron, datetime.fromtimestamp(tick - 1, ZoneInfo(self.zone)).replace(tzinfo=None))
+        planned = next(times)
+        is_daily = next(times).time() == planned.time()
+
+        return f"{self.name}-{planned.date() if is_daily and self.next(tick - 1) == tick else tick}"
 
 
 def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
@@ -158,7 +173,8 @@ class _Runner:
         while following <= now:
             latest = following
             following = job.next(latest)
-        if not self.insist(CLAIM, {"due": due, "following": following, "owner": str(uuid.uuid4())}):
+        key = job.key(latest)
+        if not self.insist(CLAIM, {"due": due, "following": following, "key": key, "owner": f"{key} {uuid.uuid4()}"}):
             return False
         too_late = now - latest > MAX_DELAY_SECONDS
         if too_late or latest != due:
@@ -184,7 +200,8 @@ class _Runner:
 
         threading.Thread(target=keep_alive, daemon=True).start()
         try:
-            self.job.run(tick)
+            if asyncio.iscoroutine(unfinished := self.job.run(tick)):
+                asyncio.run(unfinished)
         finally:
             ended.set()
 

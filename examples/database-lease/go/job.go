@@ -1,43 +1,42 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
 	"net/http"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 	"time"
 
 	"job/ticks"
 )
 
+// How long a crash delays the tick. The helper refuses the 0 of a bad setting.
+var leaseSeconds, _ = strconv.Atoi(cmp.Or(os.Getenv("SETTLE_LEASE_S"), "60"))
+
 var job = ticks.Job{
 	Name:       "settle-invoices",
-	Cron:       "*/10 * * * * *",
+	Cron:       cmp.Or(os.Getenv("SETTLE_CRON"), "0 0 2 * * *"),
 	Zone:       "UTC",
-	Lease:      12 * time.Second, // how long a crash delays the tick
+	Lease:      time.Duration(leaseSeconds) * time.Second,
 	LongestRun: 300 * time.Second,
 	Run:        settleInvoices,
 }
 
 // Your work goes here. Under `aegis app test`, this pays at the lab's bank.
 // A tick can run again. Only 2xx means paid: a 409 may be a payment in progress.
-func settleInvoices(ctx context.Context, tick time.Time) error {
+func settleInvoices(ctx context.Context, tick time.Time, key string) error {
 	url := fmt.Sprintf("%s/run?slot=%d", os.Getenv("AEGIS_JOB_URL"), tick.Unix())
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
 		return err
 	}
-	request.Header.Set("Idempotency-Key", fmt.Sprint("settle-invoices-", tick.Unix()))
-	client := http.Client{Timeout: time.Minute}
-	// Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
-	if os.Getenv("FOLLOW_REDIRECTS") != "true" {
-		client.CheckRedirect = func(*http.Request, []*http.Request) error {
-			return http.ErrUseLastResponse
-		}
-	}
+	request.Header.Set("Idempotency-Key", key)
+	client := http.Client{Timeout: time.Minute, CheckRedirect: redirects}
 	response, err := client.Do(request)
 	if err != nil {
 		return err
@@ -53,7 +52,26 @@ func main() {
 	ctx := context.Background()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()
+	reportReady()
 	if err := ticks.Run(ctx, os.Getenv("DATABASE_URL"), job); err != nil {
 		log.Fatal(err)
+	}
+}
+
+// Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
+func redirects(*http.Request, []*http.Request) error {
+	if os.Getenv("FOLLOW_REDIRECTS") == "true" {
+		return nil
+	}
+	return http.ErrUseLastResponse
+}
+
+// Tells `aegis app test` that this replica is up, which shortens the test.
+func reportReady() {
+	if os.Getenv("AEGIS_REPLICA") == "" {
+		return
+	}
+	if response, err := http.Get(os.Getenv("AEGIS_JOB_URL") + "/ready"); err == nil {
+		response.Body.Close()
 	}
 }

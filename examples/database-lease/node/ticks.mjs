@@ -19,7 +19,8 @@ import pg from "pg";
  * @property {number} leaseSeconds How long the other replicas wait for one that has gone silent. A job that blocks
  *   the event loop for this long loses its lease.
  * @property {number} longestRunSeconds After this time the job's signal aborts, and its lease is left to run out.
- * @property {(tick: Date, signal: AbortSignal) => Promise<void>} run Gets the planned time, and throws on failure.
+ * @property {(tick: Date, signal: AbortSignal, key: string) => Promise<void>} run Gets the planned time, and a key that
+ *   each retry of the tick gets too. Throws on failure.
  */
 /** @typedef {Record<string, string | number>} Values */
 
@@ -33,19 +34,19 @@ const POLL = `
     coalesce(extract(epoch from max(next_tick)), 0)::bigint, coalesce(max(schedule), '')
   from ticks_leases where name = @name`;
 // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
-// runs both. A tick that has begun is kept.
+// runs both. A tick that has begun must end first.
 const PLAN = `
   insert into ticks_leases as job (name, schedule, first_tick, next_tick)
   values (@name, @schedule, to_timestamp(@first), to_timestamp(@first))
   on conflict (name) do update
   set schedule = @schedule, seen_at = clock_timestamp(), first_tick = excluded.first_tick,
-    next_tick = case when job.attempts > 0 then job.next_tick else excluded.next_tick end
-  where job.schedule <> @schedule
+    next_tick = excluded.next_tick
+  where job.schedule <> @schedule and job.attempts = 0
     and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
   returning 1`;
 // Takes the lease, unless another replica has it or has just finished the tick.
 const TAKE = `
-  update ticks_leases set owner = @owner, attempts = attempts + 1,
+  update ticks_leases set owner = @owner, attempts = attempts + 1, seen_at = greatest(seen_at, next_tick),
     locked_until = clock_timestamp() + make_interval(secs => @lease)
   where name = @name and schedule = @stored and next_tick = to_timestamp(@due)
     and locked_until <= clock_timestamp()
@@ -115,12 +116,7 @@ export function next({ cron, zone }, after) {
   };
   if (everyHour) return match(after);
 
-  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
-  /** @param {number} time */
-  const offset = (time) => {
-    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
-    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
-  };
+  const offset = offsets(zone);
   for (let local = match(after + offset(after)); ; local = match(local)) {
     // Find the first moment at which the zone's clocks show this time or a later one.
     const minute = local - (local % 60);
@@ -129,6 +125,33 @@ export function next({ cron, zone }, after) {
     tick = Math.max(tick, local - offset(tick));
     if (tick > after) return tick;
   }
+}
+
+/**
+ * Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date, so
+ * a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+ * @param {Job} job
+ * @param {number} tick
+ */
+export function keyOf(job, tick) {
+  const times = new Cron(job.cron, { mode: "5-or-6-parts", utcOffset: 0 });
+  const before = date(tick - 1 + offsets(job.zone)(tick - 1));
+  const [[day, time], [, followingTime]] = times.nextRuns(2, before).map((local) => local.toISOString().split("T"));
+
+  return `${job.name}-${followingTime === time && next(job, tick - 1) === tick ? day : tick}`;
+}
+
+/**
+ * Returns a function that says by how many seconds the zone is ahead of UTC at a time.
+ * @param {string} zone
+ * @returns {(time: number) => number}
+ */
+function offsets(zone) {
+  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
+  return (time) => {
+    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
+    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
+  };
 }
 
 /** Runs one job. Times are seconds since 1970, by the store's clock. */
@@ -176,7 +199,8 @@ class Runner {
    */
   async runDue(stored, due, now) {
     const [cron, zone] = stored.split(/ (?=\S+$)/);
-    const following = next({ ...this.job, cron, zone }, due);
+    const owing = { ...this.job, cron, zone };
+    const following = next(owing, due);
     const attempt = { stored, due, following, owner: randomUUID(), lease: this.job.leaseSeconds };
     const [taken] = await this.ask(TAKE, attempt);
     if (!taken) return false;
@@ -184,7 +208,7 @@ class Runner {
     if (following <= now) this.warn(`tick ${tick} is more than a period late`);
     let outcome = FINISH;
     try {
-      await this.work(date(due), attempt);
+      await this.work(date(due), keyOf(owing, due), attempt);
     } catch (error) {
       this.warn(`tick ${tick} failed:`, error);
       outcome = BACK_OFF;
@@ -196,9 +220,10 @@ class Runner {
   /**
    * Runs the job, and renews the lease each second.
    * @param {Date} tick
+   * @param {string} key
    * @param {Values} attempt
    */
-  async work(tick, attempt) {
+  async work(tick, key, attempt) {
     const ended = new AbortController();
     const overdue = AbortSignal.timeout(this.job.longestRunSeconds * 1000);
     const keepAlive = async () => {
@@ -214,7 +239,7 @@ class Runner {
     };
     void keepAlive().then(() => ended.abort());
     try {
-      await this.job.run(tick, ended.signal);
+      await this.job.run(tick, ended.signal, key);
     } finally {
       ended.abort();
     }

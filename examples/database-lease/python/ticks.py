@@ -9,7 +9,7 @@ your slowest run: Kubernetes kills after 30 s by default.
 If Postgres loses a write, as in a failover to an asynchronous standby, a tick can run again.
 """
 
-import inspect
+import asyncio
 import logging
 import socket
 import threading
@@ -39,19 +39,19 @@ POLL = """
       coalesce(extract(epoch from max(next_tick)), 0)::bigint, coalesce(max(schedule), '')
     from ticks_leases where name = %(name)s"""
 # Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never runs
-# both. A tick that has begun is kept.
+# both. A tick that has begun must end first.
 PLAN = """
     insert into ticks_leases as job (name, schedule, first_tick, next_tick)
     values (%(name)s, %(schedule)s, to_timestamp(%(first)s), to_timestamp(%(first)s))
     on conflict (name) do update
     set schedule = %(schedule)s, seen_at = clock_timestamp(), first_tick = excluded.first_tick,
-      next_tick = case when job.attempts > 0 then job.next_tick else excluded.next_tick end
-    where job.schedule <> %(schedule)s
+      next_tick = excluded.next_tick
+    where job.schedule <> %(schedule)s and job.attempts = 0
       and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
     returning 1"""
 # Takes the lease, unless another replica has it or has just finished the tick.
 TAKE = """
-    update ticks_leases set owner = %(owner)s, attempts = attempts + 1,
+    update ticks_leases set owner = %(owner)s, attempts = attempts + 1, seen_at = greatest(seen_at, next_tick),
       locked_until = clock_timestamp() + make_interval(secs => %(lease)s)
     where name = %(name)s and schedule = %(stored)s and next_tick = to_timestamp(%(due)s)
       and locked_until <= clock_timestamp()
@@ -89,14 +89,13 @@ class Job:
     lease: timedelta
     # After this time the job is cancelled, and its lease is left to run out.
     longest_run: timedelta
-    # Gets the planned time and an event that cancels it, and raises unless the work is done. Python cannot stop a
-    # thread, so check the event between the job's steps, and give its calls timeouts.
-    run: Callable[[datetime, threading.Event], None]
+    # Gets the planned time, an event that cancels it, and a key that each retry of the tick gets too. Raises unless the
+    # work is done. Python cannot stop a thread, so check the event between the job's steps, and give its calls
+    # timeouts.
+    run: Callable[[datetime, threading.Event, str], object]
 
     def __post_init__(self) -> None:
         self.next(int(time.time()))  # a bad schedule stops the start
-        if inspect.iscoroutinefunction(self.run):
-            raise TypeError("nothing would await this job: wrap it in a function that calls asyncio.run")
         if self.lease < timedelta(seconds=3):
             raise ValueError("a lease must be at least 3 s")
 
@@ -116,6 +115,18 @@ class Job:
             if local.timestamp() > after:
                 return int(local.timestamp())
         raise ValueError(f"{self.cron} has no next tick")
+
+    def key(self, tick: int) -> str:
+        """
+        Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local
+        date, so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time
+        instead.
+        """
+        times = CronSim(self.cron, datetime.fromtimestamp(tick - 1, ZoneInfo(self.zone)).replace(tzinfo=None))
+        planned = next(times)
+        is_daily = next(times).time() == planned.time()
+
+        return f"{self.name}-{planned.date() if is_daily and self.next(tick - 1) == tick else tick}"
 
 
 def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
@@ -187,7 +198,8 @@ class _Runner:
     def run_due(self, stored: str, due: int, now: int) -> bool:
         job = self.job
         cron, zone = stored.rsplit(" ", 1)
-        following = replace(job, cron=cron, zone=zone).next(due)
+        owing = replace(job, cron=cron, zone=zone)
+        following = owing.next(due)
         lease = job.lease.total_seconds()
         attempt = {"stored": stored, "due": due, "following": following, "owner": str(uuid.uuid4()), "lease": lease}
         if not self.ask(TAKE, attempt):
@@ -197,7 +209,7 @@ class _Runner:
             log.warning("%s: tick %s is more than a period late", job.name, tick)
         outcome = FINISH
         try:
-            self.work(tick, attempt)
+            self.work(tick, owing.key(due), attempt)
         except BaseException:  # sys.exit in a job must not end this thread
             log.exception("%s: tick %s failed", job.name, tick)
             outcome = BACK_OFF
@@ -205,7 +217,7 @@ class _Runner:
             log.warning("%s: tick %s was changed in the store while it ran", job.name, tick)
         return True
 
-    def work(self, tick: datetime, attempt: Mapping[str, object]) -> None:
+    def work(self, tick: datetime, key: str, attempt: Mapping[str, object]) -> None:
         """Runs the job, and renews the lease each second."""
         ended = threading.Event()
         cancelled = threading.Event()
@@ -226,7 +238,8 @@ class _Runner:
 
         threading.Thread(target=keep_alive, daemon=True).start()
         try:
-            self.job.run(tick, cancelled)
+            if asyncio.iscoroutine(unfinished := self.job.run(tick, cancelled, key)):
+                asyncio.run(unfinished)
         finally:
             ended.set()
 

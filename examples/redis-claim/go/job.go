@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -15,7 +16,7 @@ import (
 
 var job = ticks.Job{
 	Name: "settle-invoices",
-	Cron: "*/10 * * * * *",
+	Cron: cmp.Or(os.Getenv("SETTLE_CRON"), "0 0 2 * * *"),
 	Zone: "UTC",
 	Run:  settleInvoices,
 }
@@ -28,13 +29,7 @@ func settleInvoices(ctx context.Context, tick time.Time) error {
 	if err != nil {
 		return err
 	}
-	client := http.Client{Timeout: time.Minute}
-	// Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
-	if os.Getenv("FOLLOW_REDIRECTS") != "true" {
-		client.CheckRedirect = func(*http.Request, []*http.Request) error {
-			return http.ErrUseLastResponse
-		}
-	}
+	client := http.Client{Timeout: time.Minute, CheckRedirect: redirects}
 	response, err := client.Do(request)
 	if err != nil {
 		return err
@@ -50,7 +45,26 @@ func main() {
 	ctx := context.Background()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	defer stop()
+	reportReady()
 	if err := ticks.Run(ctx, os.Getenv("REDIS_URL"), job); err != nil {
 		log.Fatal(err)
+	}
+}
+
+// Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
+func redirects(*http.Request, []*http.Request) error {
+	if os.Getenv("FOLLOW_REDIRECTS") == "true" {
+		return nil
+	}
+	return http.ErrUseLastResponse
+}
+
+// Tells `aegis app test` that this replica is up, which shortens the test.
+func reportReady() {
+	if os.Getenv("AEGIS_REPLICA") == "" {
+		return
+	}
+	if response, err := http.Get(os.Getenv("AEGIS_JOB_URL") + "/ready"); err == nil {
+		response.Body.Close()
 	}
 }

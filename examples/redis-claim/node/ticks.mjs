@@ -4,8 +4,9 @@
 // A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
 // than your slowest run: Kubernetes kills after 30 s by default.
 //
-// Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
-// data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+// The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+// always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
+// comes back empty, due ticks are forgotten.
 //
 // Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 // until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -27,6 +28,11 @@ import { Redis } from "ioredis";
 // Redis that has lost a claim, a paid tick looks like a missed one.
 const MAX_DELAY_SECONDS = 60;
 
+const MAY_LOSE_DATA =
+  "Redis can lose its data, and paid ticks would then run again. On the live server, " +
+  "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. " +
+  "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.";
+
 // Begins each script. A job is one hash, and the arguments are pairs of name and value.
 const PRELUDE = `
   local function named(list)
@@ -39,6 +45,11 @@ const PRELUDE = `
   local arg = named(ARGV)
   local time = redis.call('TIME')
   local now = time[1] + time[2] / 1e6`;
+// Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+const CHECK = `
+  local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+  local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+  return (evicts or not info:find('aof_enabled:1')) and {1} or {}`;
 // Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is
 // 0 if the store has another schedule or none.
 const POLL = `
@@ -53,10 +64,13 @@ const PLAN = `
   if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
   return set('schedule', arg.schedule, 'seen_at', now, 'next_tick', arg.first)`;
 // Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+// An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
 const CLAIM = `
   if job.owner == arg.owner then return {1} end
   if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
-  return set('owner', arg.owner, 'seen_at', now, 'next_tick', arg.following)`;
+  set('seen_at', now, 'next_tick', arg.following)
+  if (job.owner or ''):match('(.*) ') == arg.key then return {} end
+  return set('owner', arg.owner)`;
 
 /**
  * Runs the jobs side by side. Resolves when `stopping` has aborted and the running jobs have ended.
@@ -77,8 +91,17 @@ export async function runJobs(url, jobs, stopping) {
     reconnectOnError: (error) => error.message.includes("READONLY"), // after a failover
   });
   store.on("error", (error) => console.warn(`ticks: the connection failed: ${error}`));
-  await Promise.all(jobs.map((job) => new Runner(store, job, stopping).run()));
-  store.disconnect();
+
+  const runners = jobs.map((job) => new Runner(store, job, stopping));
+  try {
+    await Promise.all(runners.map((runner) => runner.checkStore())).catch((error) => {
+      if (error.message === MAY_LOSE_DATA) throw error;
+      console.warn(`ticks: Redis does not answer, so each job checks it before its first poll: ${error}`);
+    });
+    await Promise.all(runners.map((runner) => runner.run()));
+  } finally {
+    store.disconnect();
+  }
 }
 
 /** @param {number} seconds */
@@ -101,12 +124,7 @@ export function next({ cron, zone }, after) {
   };
   if (everyHour) return match(after);
 
-  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
-  /** @param {number} time */
-  const offset = (time) => {
-    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
-    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
-  };
+  const offset = offsets(zone);
   for (let local = match(after + offset(after)); ; local = match(local)) {
     // Find the first moment at which the zone's clocks show this time or a later one.
     const minute = local - (local % 60);
@@ -117,8 +135,36 @@ export function next({ cron, zone }, after) {
   }
 }
 
+/**
+ * Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date, so
+ * a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+ * @param {Job} job
+ * @param {number} tick
+ */
+export function keyOf(job, tick) {
+  const times = new Cron(job.cron, { mode: "5-or-6-parts", utcOffset: 0 });
+  const before = date(tick - 1 + offsets(job.zone)(tick - 1));
+  const [[day, time], [, followingTime]] = times.nextRuns(2, before).map((local) => local.toISOString().split("T"));
+
+  return `${job.name}-${followingTime === time && next(job, tick - 1) === tick ? day : tick}`;
+}
+
+/**
+ * Returns a function that says by how many seconds the zone is ahead of UTC at a time.
+ * @param {string} zone
+ * @returns {(time: number) => number}
+ */
+function offsets(zone) {
+  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
+  return (time) => {
+    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
+    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
+  };
+}
+
 /** Runs one job. Times are seconds since 1970, by the store's clock. */
 class Runner {
+  isStoreAccepted = process.env.TICKS_ACCEPT_DATA_LOSS === "true";
   started = 0;
 
   /**
@@ -139,8 +185,14 @@ class Runner {
     }
   }
 
+  async checkStore() {
+    this.isStoreAccepted ||= (await this.ask(CHECK, {})).length === 0;
+    if (!this.isStoreAccepted) throw new Error(MAY_LOSE_DATA);
+  }
+
   /** Returns whether it ran a tick. */
   async poll() {
+    await this.checkStore();
     const [now, seen, due] = await this.ask(POLL, {});
     this.started ||= now;
     if (due === 0) {
@@ -163,7 +215,8 @@ class Runner {
       latest = following;
       following = next(this.job, latest);
     }
-    if (!(await this.insist(CLAIM, { due, following, owner: randomUUID() }))) return false;
+    const key = keyOf(this.job, latest);
+    if (!(await this.insist(CLAIM, { due, following, key, owner: `${key} ${randomUUID()}` }))) return false;
     const tooLate = now - latest > MAX_DELAY_SECONDS;
     if (tooLate || latest !== due) this.warn(`missed ticks from ${date(due).toISOString()} on`);
     if (tooLate) return false;

@@ -21,7 +21,7 @@ def settle_invoices(tick: datetime) -> None:
 
 JOB = Job(
     name="settle-invoices",
-    cron="*/10 * * * * *",
+    cron=os.environ.get("SETTLE_CRON", "0 0 2 * * *"),
     zone="UTC",
     run=settle_invoices,
 )
@@ -31,6 +31,7 @@ def main() -> None:
     stopping = threading.Event()
     for stop in (signal.SIGTERM, signal.SIGINT):
         signal.signal(stop, lambda *_: stopping.set())
+    report_ready()
     run_jobs(os.environ["REDIS_URL"], [JOB], stopping)
 
 
@@ -42,6 +43,12 @@ def http_client() -> OpenerDirector:
 
     follows = os.environ.get("FOLLOW_REDIRECTS") == "true"
     return build_opener(HTTPRedirectHandler if follows else NoRedirects)
+
+
+# Tells `aegis app test` that this replica is up, which shortens the test.
+def report_ready() -> None:
+    if "AEGIS_REPLICA" in os.environ:
+        http_client().open(f"{os.environ['AEGIS_JOB_URL']}/ready", timeout=5).close()
 
 
 if __name__ == "__main__":

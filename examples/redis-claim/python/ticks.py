@@ -5,15 +5,17 @@ that fails or is cut short by a crash is not run again.
 A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer than
 your slowest run: Kubernetes kills after 30 s by default.
 
-Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
-data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it comes
+back empty, due ticks are forgotten.
 
 Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
 """
 
-import inspect
+import asyncio
 import logging
+import os
 import threading
 import time
 import uuid
@@ -32,6 +34,12 @@ log = logging.getLogger(__name__)
 # Redis that has lost a claim, a paid tick looks like a missed one.
 MAX_DELAY_SECONDS = 60
 
+MAY_LOSE_DATA = (
+    "Redis can lose its data, and paid ticks would then run again. On the live server, "
+    "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. "
+    "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true."
+)
+
 # Begins each script. A job is one hash, and the arguments are pairs of name and value.
 PRELUDE = """
     local function named(list)
@@ -44,6 +52,11 @@ PRELUDE = """
     local arg = named(ARGV)
     local time = redis.call('TIME')
     local now = time[1] + time[2] / 1e6"""
+# Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+CHECK = """
+    local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+    local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+    return (evicts or not info:find('aof_enabled:1')) and {1} or {}"""
 # Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is 0
 # if the store has another schedule or none.
 POLL = """
@@ -58,10 +71,13 @@ PLAN = """
     if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
     return set('schedule', arg.schedule, 'seen_at', now, 'next_tick', arg.first)"""
 # Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+# An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
 CLAIM = """
     if job.owner == arg.owner then return {1} end
     if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
-    return set('owner', arg.owner, 'seen_at', now, 'next_tick', arg.following)"""
+    set('seen_at', now, 'next_tick', arg.following)
+    if (job.owner or ''):match('(.*) ') == arg.key then return {} end
+    return set('owner', arg.owner)"""
 
 
 @dataclass(frozen=True)
@@ -70,12 +86,10 @@ class Job:
     cron: str
     zone: str
     # Gets the planned time, and raises if the work has failed.
-    run: Callable[[datetime], None]
+    run: Callable[[datetime], object]
 
     def __post_init__(self) -> None:
         self.next(int(time.time()))  # a bad schedule stops the start
-        if inspect.iscoroutinefunction(self.run):
-            raise TypeError("nothing would await this job: wrap it in a function that calls asyncio.run")
 
     def next(self, after: int) -> int:
         """
@@ -94,13 +108,33 @@ class Job:
                 return int(local.timestamp())
         raise ValueError(f"{self.cron} has no next tick")
 
+    def key(self, tick: int) -> str:
+        """
+        Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local
+        date, so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time
+        instead.
+        """
+        times = CronSim(self.cron, datetime.fromtimestamp(tick - 1, ZoneInfo(self.zone)).replace(tzinfo=None))
+        planned = next(times)
+        is_daily = next(times).time() == planned.time()
+
+        return f"{self.name}-{planned.date() if is_daily and self.next(tick - 1) == tick else tick}"
+
 
 def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
     """Runs each job on a thread of its own. Returns when `stopping` is set and the running jobs have ended."""
     if len({job.name for job in jobs}) < len(jobs):
         raise ValueError("each job needs a name of its own")
     with Redis.from_url(url, socket_timeout=5, socket_connect_timeout=5) as store:
-        threads = [threading.Thread(target=_Runner(store, job, stopping).run, name=job.name) for job in jobs]
+        accepts_data_loss = os.environ.get("TICKS_ACCEPT_DATA_LOSS") == "true"
+        runners = [_Runner(store, job, stopping, is_store_accepted=accepts_data_loss) for job in jobs]
+        try:
+            for runner in runners:
+                runner.check_store()
+        except StoreError as error:
+            log.warning("Redis does not answer, so each job checks it before its first poll: %s", error)
+
+        threads = [threading.Thread(target=runner.run, name=runner.job.name) for runner in runners]
         for thread in threads:
             thread.start()
         try:
@@ -121,6 +155,7 @@ class _Runner:
     store: Redis
     job: Job
     stopping: threading.Event
+    is_store_accepted: bool
     started: int = 0
 
     def run(self) -> None:
@@ -132,8 +167,14 @@ class _Runner:
                 log.warning("%s: the poll failed", self.job.name, exc_info=True)
             self.stopping.wait(1)
 
+    def check_store(self) -> None:
+        self.is_store_accepted = self.is_store_accepted or not self.ask(CHECK, {})
+        if not self.is_store_accepted:
+            raise RuntimeError(MAY_LOSE_DATA)
+
     def poll(self) -> bool:
         """Returns whether it ran a tick."""
+        self.check_store()
         now, seen, due = self.ask(POLL, {})
         self.started = self.started or now
         if due == 0:
@@ -150,7 +191,8 @@ class _Runner:
         while following <= now:
             latest = following
             following = job.next(latest)
-        if not self.insist(CLAIM, {"due": due, "following": following, "owner": str(uuid.uuid4())}):
+        key = job.key(latest)
+        if not self.insist(CLAIM, {"due": due, "following": following, "key": key, "owner": f"{key} {uuid.uuid4()}"}):
             return False
         too_late = now - latest > MAX_DELAY_SECONDS
         if too_late or latest != due:
@@ -176,7 +218,8 @@ class _Runner:
 
         threading.Thread(target=keep_alive, daemon=True).start()
         try:
-            self.job.run(tick)
+            if asyncio.iscoroutine(unfinished := self.job.run(tick)):
+                asyncio.run(unfinished)
         finally:
             ended.set()
 

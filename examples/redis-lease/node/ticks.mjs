@@ -5,8 +5,9 @@
 // A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
 // than your slowest run: Kubernetes kills after 30 s by default.
 //
-// Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
-// data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+// The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+// always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
+// comes back empty, due ticks are forgotten.
 //
 // Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 // until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -23,9 +24,15 @@ import { Redis } from "ioredis";
  * @property {number} leaseSeconds How long the other replicas wait for one that has gone silent. A job that blocks
  *   the event loop for this long loses its lease.
  * @property {number} longestRunSeconds After this time the job's signal aborts, and its lease is left to run out.
- * @property {(tick: Date, signal: AbortSignal) => Promise<void>} run Gets the planned time, and throws on failure.
+ * @property {(tick: Date, signal: AbortSignal, key: string) => Promise<void>} run Gets the planned time, and a key that
+ *   each retry of the tick gets too. Throws on failure.
  */
 /** @typedef {Record<string, string | number>} Values */
+
+const MAY_LOSE_DATA =
+  "Redis can lose its data, and paid ticks would then run again. On the live server, " +
+  "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. " +
+  "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.";
 
 // Begins each script. A job is one hash, and the arguments are pairs of name and value.
 const PRELUDE = `
@@ -39,6 +46,11 @@ const PRELUDE = `
   local arg = named(ARGV)
   local time = redis.call('TIME')
   local now = time[1] + time[2] / 1e6`;
+// Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+const CHECK = `
+  local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+  local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+  return (evicts or not info:find('aof_enabled:1')) and {1} or {}`;
 // Keeps our schedule in force. Returns the time, when the stored schedule was last used, its next tick and its text.
 // A new job has the tick 0.
 const POLL = `
@@ -47,16 +59,18 @@ const POLL = `
   local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
   return {now, tonumber(job.seen_at), due, job.schedule}`;
 // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
-// runs both. A tick that has begun is kept.
+// runs both. A tick that has begun must end first.
 const PLAN = `
   if job.schedule == arg.schedule then return {} end
   if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
-  if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+  if tonumber(job.attempts or 0) > 0 then return {} end
+  set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0)
   return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)`;
 // Takes the lease, unless another replica has it or has just finished the tick.
 const TAKE = `
   if job.schedule ~= arg.stored or job.next_tick ~= arg.due then return {} end
   if tonumber(job.locked_until) > now then return {} end
+  set('seen_at', math.max(job.seen_at, arg.due))
   return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)`;
 // Extends the lease if it is still ours. Answers only if the tick has passed to others: a store that has forgotten
 // the tick will not run it again, so then the job must go on.
@@ -99,8 +113,17 @@ export async function runJobs(url, jobs, stopping) {
     reconnectOnError: (error) => error.message.includes("READONLY"), // after a failover
   });
   store.on("error", (error) => console.warn(`ticks: the connection failed: ${error}`));
-  await Promise.all(jobs.map((job) => new Runner(store, job, stopping).run()));
-  store.disconnect();
+
+  const runners = jobs.map((job) => new Runner(store, job, stopping));
+  try {
+    await Promise.all(runners.map((runner) => runner.checkStore())).catch((error) => {
+      if (error.message === MAY_LOSE_DATA) throw error;
+      console.warn(`ticks: Redis does not answer, so each job checks it before its first poll: ${error}`);
+    });
+    await Promise.all(runners.map((runner) => runner.run()));
+  } finally {
+    store.disconnect();
+  }
 }
 
 /** @param {number} seconds */
@@ -123,12 +146,7 @@ export function next({ cron, zone }, after) {
   };
   if (everyHour) return match(after);
 
-  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
-  /** @param {number} time */
-  const offset = (time) => {
-    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
-    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
-  };
+  const offset = offsets(zone);
   for (let local = match(after + offset(after)); ; local = match(local)) {
     // Find the first moment at which the zone's clocks show this time or a later one.
     const minute = local - (local % 60);
@@ -139,8 +157,36 @@ export function next({ cron, zone }, after) {
   }
 }
 
+/**
+ * Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date, so
+ * a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+ * @param {Job} job
+ * @param {number} tick
+ */
+export function keyOf(job, tick) {
+  const times = new Cron(job.cron, { mode: "5-or-6-parts", utcOffset: 0 });
+  const before = date(tick - 1 + offsets(job.zone)(tick - 1));
+  const [[day, time], [, followingTime]] = times.nextRuns(2, before).map((local) => local.toISOString().split("T"));
+
+  return `${job.name}-${followingTime === time && next(job, tick - 1) === tick ? day : tick}`;
+}
+
+/**
+ * Returns a function that says by how many seconds the zone is ahead of UTC at a time.
+ * @param {string} zone
+ * @returns {(time: number) => number}
+ */
+function offsets(zone) {
+  const format = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" });
+  return (time) => {
+    const [, sign, hours, minutes] = /GMT(.)(\d\d):(\d\d)/.exec(format.format(date(time))) ?? [];
+    return sign ? (sign === "+" ? 60 : -60) * (Number(hours) * 60 + Number(minutes)) : 0;
+  };
+}
+
 /** Runs one job. Times are seconds since 1970, by the store's clock. */
 class Runner {
+  isStoreAccepted = process.env.TICKS_ACCEPT_DATA_LOSS === "true";
   started = 0;
 
   /**
@@ -161,8 +207,14 @@ class Runner {
     }
   }
 
+  async checkStore() {
+    this.isStoreAccepted ||= (await this.ask(CHECK, {})).length === 0;
+    if (!this.isStoreAccepted) throw new Error(MAY_LOSE_DATA);
+  }
+
   /** Returns whether it ran a tick. */
   async poll() {
+    await this.checkStore();
     const state = await this.ask(POLL, {});
     const [now, seen, due] = state.map(Number);
     const stored = String(state[3]);
@@ -184,7 +236,8 @@ class Runner {
    */
   async runDue(stored, due, now) {
     const [cron, zone] = stored.split(/ (?=\S+$)/);
-    const following = next({ ...this.job, cron, zone }, due);
+    const owing = { ...this.job, cron, zone };
+    const following = next(owing, due);
     const attempt = { stored, due, following, owner: randomUUID(), lease: this.job.leaseSeconds };
     const [taken] = await this.ask(TAKE, attempt);
     if (!taken) return false;
@@ -192,7 +245,7 @@ class Runner {
     if (following <= now) this.warn(`tick ${tick} is more than a period late`);
     let outcome = FINISH;
     try {
-      await this.work(date(due), attempt);
+      await this.work(date(due), keyOf(owing, due), attempt);
     } catch (error) {
       this.warn(`tick ${tick} failed:`, error);
       outcome = BACK_OFF;
@@ -204,9 +257,10 @@ class Runner {
   /**
    * Runs the job, and renews the lease each second.
    * @param {Date} tick
+   * @param {string} key
    * @param {Values} attempt
    */
-  async work(tick, attempt) {
+  async work(tick, key, attempt) {
     const ended = new AbortController();
     const overdue = AbortSignal.timeout(this.job.longestRunSeconds * 1000);
     const keepAlive = async () => {
@@ -222,7 +276,7 @@ class Runner {
     };
     void keepAlive().then(() => ended.abort());
     try {
-      await this.job.run(tick, ended.signal);
+      await this.job.run(tick, ended.signal, key);
     } finally {
       ended.abort();
     }

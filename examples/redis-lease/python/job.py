@@ -8,14 +8,14 @@ from urllib.request import HTTPRedirectHandler, OpenerDirector, Request, build_o
 from ticks import Job, run_jobs
 
 
-def settle_invoices(tick: datetime, cancelled: threading.Event) -> None:
+def settle_invoices(tick: datetime, cancelled: threading.Event, key: str) -> None:
     # Your work goes here. Under `aegis app test`, this pays at the lab's bank.
     # A tick can run again. Only 2xx means paid: a 409 may be a payment in progress.
     if cancelled.is_set():  # check this before each step of a long job
         raise RuntimeError("the job was cancelled")
     slot = int(tick.timestamp())
     request = Request(f"{os.environ['AEGIS_JOB_URL']}/run?slot={slot}", method="POST")
-    request.add_header("Idempotency-Key", f"settle-invoices-{slot}")
+    request.add_header("Idempotency-Key", key)
     # The timeout of `open` starts again with each byte. That of `get` limits the whole call.
     with ThreadPool(1) as thread:
         reply = thread.apply_async(http_client().open, [request], {"timeout": 60})
@@ -24,9 +24,10 @@ def settle_invoices(tick: datetime, cancelled: threading.Event) -> None:
 
 JOB = Job(
     name="settle-invoices",
-    cron="*/10 * * * * *",
+    cron=os.environ.get("SETTLE_CRON", "0 0 2 * * *"),
     zone="UTC",
-    lease=timedelta(seconds=12),  # how long a crash delays the tick
+    # How long a crash delays the tick.
+    lease=timedelta(seconds=int(os.environ.get("SETTLE_LEASE_S", "60"))),
     longest_run=timedelta(seconds=300),
     run=settle_invoices,
 )
@@ -36,6 +37,7 @@ def main() -> None:
     stopping = threading.Event()
     for stop in (signal.SIGTERM, signal.SIGINT):
         signal.signal(stop, lambda *_: stopping.set())
+    report_ready()
     run_jobs(os.environ["REDIS_URL"], [JOB], stopping)
 
 
@@ -47,6 +49,12 @@ def http_client() -> OpenerDirector:
 
     follows = os.environ.get("FOLLOW_REDIRECTS") == "true"
     return build_opener(HTTPRedirectHandler if follows else NoRedirects)
+
+
+# Tells `aegis app test` that this replica is up, which shortens the test.
+def report_ready() -> None:
+    if "AEGIS_REPLICA" in os.environ:
+        http_client().open(f"{os.environ['AEGIS_JOB_URL']}/ready", timeout=5).close()
 
 
 if __name__ == "__main__":

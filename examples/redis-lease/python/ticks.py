@@ -6,15 +6,17 @@ replica that is paused or cut off for longer than the lease may still be running
 A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer than
 your slowest run: Kubernetes kills after 30 s by default.
 
-Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
-data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it comes
+back empty, due ticks are forgotten.
 
 Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
 """
 
-import inspect
+import asyncio
 import logging
+import os
 import threading
 import time
 import uuid
@@ -30,6 +32,12 @@ from redis import RedisError as StoreError
 
 log = logging.getLogger(__name__)
 
+MAY_LOSE_DATA = (
+    "Redis can lose its data, and paid ticks would then run again. On the live server, "
+    "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. "
+    "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true."
+)
+
 # Begins each script. A job is one hash, and the arguments are pairs of name and value.
 PRELUDE = """
     local function named(list)
@@ -42,6 +50,11 @@ PRELUDE = """
     local arg = named(ARGV)
     local time = redis.call('TIME')
     local now = time[1] + time[2] / 1e6"""
+# Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+CHECK = """
+    local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+    local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+    return (evicts or not info:find('aof_enabled:1')) and {1} or {}"""
 # Keeps our schedule in force. Returns the time, when the stored schedule was last used, its next tick and its text. A
 # new job has the tick 0.
 POLL = """
@@ -50,16 +63,18 @@ POLL = """
     local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
     return {now, tonumber(job.seen_at), due, job.schedule}"""
 # Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never runs
-# both. A tick that has begun is kept.
+# both. A tick that has begun must end first.
 PLAN = """
     if job.schedule == arg.schedule then return {} end
     if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
-    if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+    if tonumber(job.attempts or 0) > 0 then return {} end
+    set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0)
     return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)"""
 # Takes the lease, unless another replica has it or has just finished the tick.
 TAKE = """
     if job.schedule ~= arg.stored or job.next_tick ~= arg.due then return {} end
     if tonumber(job.locked_until) > now then return {} end
+    set('seen_at', math.max(job.seen_at, arg.due))
     return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)"""
 # Extends the lease if it is still ours. Answers only if the tick has passed to others: a store that has forgotten the
 # tick will not run it again, so then the job must go on.
@@ -90,14 +105,13 @@ class Job:
     lease: timedelta
     # After this time the job is cancelled, and its lease is left to run out.
     longest_run: timedelta
-    # Gets the planned time and an event that cancels it, and raises unless the work is done. Python cannot stop a
-    # thread, so check the event between the job's steps, and give its calls timeouts.
-    run: Callable[[datetime, threading.Event], None]
+    # Gets the planned time, an event that cancels it, and a key that each retry of the tick gets too. Raises unless the
+    # work is done. Python cannot stop a thread, so check the event between the job's steps, and give its calls
+    # timeouts.
+    run: Callable[[datetime, threading.Event, str], object]
 
     def __post_init__(self) -> None:
         self.next(int(time.time()))  # a bad schedule stops the start
-        if inspect.iscoroutinefunction(self.run):
-            raise TypeError("nothing would await this job: wrap it in a function that calls asyncio.run")
         if self.lease < timedelta(seconds=3):
             raise ValueError("a lease must be at least 3 s")
 
@@ -118,13 +132,33 @@ class Job:
                 return int(local.timestamp())
         raise ValueError(f"{self.cron} has no next tick")
 
+    def key(self, tick: int) -> str:
+        """
+        Returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local
+        date, so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time
+        instead.
+        """
+        times = CronSim(self.cron, datetime.fromtimestamp(tick - 1, ZoneInfo(self.zone)).replace(tzinfo=None))
+        planned = next(times)
+        is_daily = next(times).time() == planned.time()
+
+        return f"{self.name}-{planned.date() if is_daily and self.next(tick - 1) == tick else tick}"
+
 
 def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
     """Runs each job on a thread of its own. Returns when `stopping` is set and the running jobs have ended."""
     if len({job.name for job in jobs}) < len(jobs):
         raise ValueError("each job needs a name of its own")
     with Redis.from_url(url, decode_responses=True, socket_timeout=5, socket_connect_timeout=5) as store:
-        threads = [threading.Thread(target=_Runner(store, job, stopping).run, name=job.name) for job in jobs]
+        accepts_data_loss = os.environ.get("TICKS_ACCEPT_DATA_LOSS") == "true"
+        runners = [_Runner(store, job, stopping, is_store_accepted=accepts_data_loss) for job in jobs]
+        try:
+            for runner in runners:
+                runner.check_store()
+        except StoreError as error:
+            log.warning("Redis does not answer, so each job checks it before its first poll: %s", error)
+
+        threads = [threading.Thread(target=runner.run, name=runner.job.name) for runner in runners]
         for thread in threads:
             thread.start()
         try:
@@ -145,6 +179,7 @@ class _Runner:
     store: Redis
     job: Job
     stopping: threading.Event
+    is_store_accepted: bool
     started: int = 0
 
     def run(self) -> None:
@@ -156,8 +191,14 @@ class _Runner:
                 log.warning("%s: the poll failed", self.job.name, exc_info=True)
             self.stopping.wait(1)
 
+    def check_store(self) -> None:
+        self.is_store_accepted = self.is_store_accepted or not self.ask(CHECK, {})
+        if not self.is_store_accepted:
+            raise RuntimeError(MAY_LOSE_DATA)
+
     def poll(self) -> bool:
         """Returns whether it ran a tick."""
+        self.check_store()
         now, seen, due, stored = self.ask(POLL, {})
         self.started = self.started or now
         if stored == f"{self.job.cron} {self.job.zone}":
@@ -174,7 +215,8 @@ class _Runner:
     def run_due(self, stored: str, due: int, now: int) -> bool:
         job = self.job
         cron, zone = stored.rsplit(" ", 1)
-        following = replace(job, cron=cron, zone=zone).next(due)
+        owing = replace(job, cron=cron, zone=zone)
+        following = owing.next(due)
         lease = job.lease.total_seconds()
         attempt = {"stored": stored, "due": due, "following": following, "owner": str(uuid.uuid4()), "lease": lease}
         if not self.ask(TAKE, attempt):
@@ -184,7 +226,7 @@ class _Runner:
             log.warning("%s: tick %s is more than a period late", job.name, tick)
         outcome = FINISH
         try:
-            self.work(tick, attempt)
+            self.work(tick, owing.key(due), attempt)
         except BaseException:  # sys.exit in a job must not end this thread
             log.exception("%s: tick %s failed", job.name, tick)
             outcome = BACK_OFF
@@ -192,7 +234,7 @@ class _Runner:
             log.warning("%s: tick %s was changed in the store while it ran", job.name, tick)
         return True
 
-    def work(self, tick: datetime, attempt: Mapping[str, object]) -> None:
+    def work(self, tick: datetime, key: str, attempt: Mapping[str, object]) -> None:
         """Runs the job, and renews the lease each second."""
         ended = threading.Event()
         cancelled = threading.Event()
@@ -213,7 +255,8 @@ class _Runner:
 
         threading.Thread(target=keep_alive, daemon=True).start()
         try:
-            self.job.run(tick, cancelled)
+            if asyncio.iscoroutine(unfinished := self.job.run(tick, cancelled, key)):
+                asyncio.run(unfinished)
         finally:
             ended.set()
 

@@ -14,7 +14,7 @@ import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 
-/** Runs the jobs in $JOBS, or prints the next tick for each line of $QUESTIONS. */
+/** Runs the jobs in $JOBS, or prints the next tick and its key for each line of $QUESTIONS. */
 @EnableAutoConfiguration
 @EnableScheduling
 public class Driver {
@@ -31,23 +31,27 @@ public class Driver {
         }
 
         @Override
-        public void run(Instant tick) {
+        public void run(Instant tick
+                , String key // lease only
+        ) {
+            var request = HttpRequest.newBuilder(
+                    URI.create(System.getenv("BANK_URL") + "/" + schedule().name() + "/run?slot=" + tick));
+            request.header("Idempotency-Key", key); // lease only
             try {
-                pay(tick);
+                pay(request);
                 // This job waits until it is cancelled, and shows that by a second payment.
                 if (schedule().name().startsWith("cancelled")) {
                     while (!Thread.interrupted()) LockSupport.park();
-                    pay(tick);
+                    pay(request);
                 }
             } catch (IOException | InterruptedException e) {
                 throw new IllegalStateException(e);
             }
         }
 
-        private void pay(Instant tick) throws IOException, InterruptedException {
-            var url = URI.create(System.getenv("BANK_URL") + "/" + schedule().name() + "/run?slot=" + tick);
-            var request = HttpRequest.newBuilder(url).POST(HttpRequest.BodyPublishers.noBody()).build();
-            int status = HTTP.send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
+        private void pay(HttpRequest.Builder request) throws IOException, InterruptedException {
+            var post = request.POST(HttpRequest.BodyPublishers.noBody()).build();
+            int status = HTTP.send(post, HttpResponse.BodyHandlers.discarding()).statusCode();
             if (status != 200) throw new IOException("status " + status);
         }
     }
@@ -59,8 +63,12 @@ public class Driver {
 
     public static void main(String[] args) {
         if (System.getenv("QUESTIONS") != null) {
-            System.getenv("QUESTIONS").lines().map(line -> new Payment(line).schedule())
-                    .forEach(schedule -> System.out.println(schedule.next(Long.parseLong(schedule.name()))));
+            for (var line : System.getenv("QUESTIONS").split("\n")) {
+                var schedule = new Payment(line).schedule();
+                var cron = new Cron(schedule.cron(), schedule.zone());
+                long tick = cron.next(Long.parseLong(schedule.name()));
+                System.out.println(tick + " " + cron.key(schedule.name(), tick));
+            }
             return;
         }
         System.out.println("clock: " + Instant.now().getEpochSecond());

@@ -6,7 +6,9 @@ import org.springframework.transaction.annotation.Transactional;
 
 /** The shipped job in a transaction that outlasts the helper's timeouts, and holds the application's only connection. */
 class SlowTransaction implements Ticks.Job {
-    private final Ticks.Job payment = new SettleInvoices();
+    private final Ticks.Job payment = new SettleInvoices("-"
+            , 60 // lease only
+    );
     private final JdbcTemplate db;
 
     SlowTransaction(JdbcTemplate db) {
@@ -20,8 +22,12 @@ class SlowTransaction implements Ticks.Job {
 
     @Override
     @Transactional
-    public void run(Instant tick) {
+    public void run(Instant tick
+            , String key // lease only
+    ) {
         db.update("insert into invoices select ? from pg_sleep(6)", tick.getEpochSecond());
-        payment.run(tick);
+        payment.run(tick
+                , key // lease only
+        );
     }
 }

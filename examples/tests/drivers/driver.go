@@ -1,4 +1,4 @@
-// Runs the jobs in $JOBS, or prints the next tick for each line of $QUESTIONS.
+// Runs the jobs in $JOBS, or prints the next tick and its key for each line of $QUESTIONS.
 package main
 
 import (
@@ -30,9 +30,13 @@ func jobs(lines string) (all []ticks.Job) {
 		job.Lease = must(time.ParseDuration(fields[3] + "s"))      // lease only
 		job.LongestRun = must(time.ParseDuration(fields[4] + "s")) // lease only
 		// It fails by a panic, which the helper must survive. The recipe's own job returns errors.
-		job.Run = func(ctx context.Context, tick time.Time) error {
+		job.Run = func(ctx context.Context, tick time.Time,
+			key string, // lease only
+		) error {
 			url := fmt.Sprintf("%s/%s/run?slot=%d", os.Getenv("BANK_URL"), job.Name, tick.Unix())
-			response := must(http.DefaultClient.Do(must(http.NewRequestWithContext(ctx, http.MethodPost, url, nil))))
+			request := must(http.NewRequestWithContext(ctx, http.MethodPost, url, nil))
+			request.Header.Set("Idempotency-Key", key) // lease only
+			response := must(http.DefaultClient.Do(request))
 			defer response.Body.Close()
 			if response.StatusCode != http.StatusOK {
 				panic(response.Status)
@@ -52,7 +56,8 @@ func jobs(lines string) (all []ticks.Job) {
 func main() {
 	if questions := os.Getenv("QUESTIONS"); questions != "" {
 		for _, job := range jobs(questions) {
-			fmt.Println(must(job.Next(must(strconv.ParseInt(job.Name, 10, 64)))))
+			tick := must(job.Next(must(strconv.ParseInt(job.Name, 10, 64))))
+			fmt.Println(tick, must(job.Key(tick)))
 		}
 		return
 	}

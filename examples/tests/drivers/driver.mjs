@@ -1,15 +1,15 @@
-// Runs the jobs in $JOBS, or prints the next tick for each line of $QUESTIONS.
+// Runs the jobs in $JOBS, or prints the next tick and its key for each line of $QUESTIONS.
 import { once } from "node:events";
-import { next, runJobs } from "./ticks.mjs";
+import { keyOf, next, runJobs } from "./ticks.mjs";
 
 const { BANK_URL, JOBS = "", QUESTIONS, STORE_URL } = process.env;
 
 const jobs = (QUESTIONS ?? JOBS).split("\n").map((line) => {
   const [name, cron, zone, lease, longestRun] = line.split("|");
-  /** @type {(tick: Date, signal?: AbortSignal) => Promise<void>} */
-  const run = async (tick, signal) => {
+  /** @type {(tick: Date, signal?: AbortSignal, key?: string) => Promise<void>} */
+  const run = async (tick, signal, key = "") => {
     const url = `${BANK_URL}/${name}/run?slot=${tick.getTime() / 1000}`;
-    const response = await fetch(url, { method: "POST", signal });
+    const response = await fetch(url, { method: "POST", headers: { "Idempotency-Key": key }, signal });
     if (!response.ok) throw new Error(`${response.status}`);
     // This job waits until it is cancelled, and shows that by a second payment.
     if (name.startsWith("cancelled") && signal) {
@@ -21,7 +21,10 @@ const jobs = (QUESTIONS ?? JOBS).split("\n").map((line) => {
 });
 
 if (QUESTIONS) {
-  for (const job of jobs) console.log(`${next(job, Number(job.name))}`);
+  for (const job of jobs) {
+    const tick = next(job, Number(job.name));
+    console.log(`${tick} ${keyOf(job, tick)}`);
+  }
 } else {
   console.log(`clock: ${Date.now() / 1000}`);
   const stopping = new AbortController();

@@ -62,11 +62,16 @@ const plan = `
 	returning 1::bigint`
 
 // Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+// An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
 const claim = `
-	update ticks_claims set owner = @owner, seen_at = clock_timestamp(),
-	  next_tick = case when owner = @owner then next_tick else to_timestamp(@following) end
-	where name = @name and (owner = @owner or (schedule = @schedule and next_tick = to_timestamp(@due)))
-	returning 1::bigint`
+	with moved as (
+	  update ticks_claims set seen_at = clock_timestamp(),
+	    owner = case when starts_with(owner, @key || ' ') then owner else @owner end,
+	    next_tick = case when owner = @owner then next_tick else to_timestamp(@following) end
+	  where name = @name
+	    and (owner = @owner or (schedule = @schedule and next_tick = to_timestamp(@due)))
+	  returning owner)
+	select 1::bigint from moved where owner = @owner`
 
 // Run runs the jobs side by side. It returns when stopping is done and the running jobs have ended.
 func Run(stopping context.Context, url string, jobs ...Job) error {
@@ -146,6 +151,27 @@ func (job Job) Next(after int64) (int64, error) {
 	return 0, fmt.Errorf("%s has no next tick", job.Cron)
 }
 
+// Key returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date,
+// so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+func (job Job) Key(tick int64) (string, error) {
+	next, err := job.Next(tick - 1)
+	if err != nil {
+		return "", err
+	}
+
+	// Next has read both without an error.
+	times, _ := parser.Parse(job.Cron)
+	zone, _ := time.LoadLocation(job.Zone)
+	_, offset := utc(tick - 1).In(zone).Zone()
+	planned := times.Next(utc(tick - 1 + int64(offset)))
+	isDaily := times.Next(planned).Format(time.TimeOnly) == planned.Format(time.TimeOnly)
+
+	if isDaily && next == tick {
+		return job.Name + "-" + planned.Format(time.DateOnly), nil
+	}
+	return fmt.Sprint(job.Name, "-", tick), nil
+}
+
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
 type values = map[string]any
@@ -209,7 +235,12 @@ func (r *runner) runDue(due, now int64) (ran bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if claimed, err := r.insist(claim, values{"due": due, "following": following, "owner": rand.Text()}); !claimed {
+	key, err := r.job.Key(latest)
+	if err != nil {
+		return false, err
+	}
+	attempt := values{"due": due, "following": following, "key": key, "owner": key + " " + rand.Text()}
+	if claimed, err := r.insist(claim, attempt); !claimed {
 		return false, err
 	}
 	tooLate := now-latest > maxDelaySeconds

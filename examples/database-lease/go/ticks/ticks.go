@@ -37,8 +37,8 @@ type Job struct {
 	Lease time.Duration
 	// After LongestRun the job's context is cancelled, and its lease is left to run out.
 	LongestRun time.Duration
-	// Run gets the planned time.
-	Run func(ctx context.Context, tick time.Time) error
+	// Run gets the planned time, and a key that each retry of the tick gets too.
+	Run func(ctx context.Context, tick time.Time, key string) error
 }
 
 // Keeps our schedule in force. Returns the time, when the stored schedule was last used, its next tick and its text.
@@ -52,20 +52,20 @@ const poll = `
 	from ticks_leases where name = @name`
 
 // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
-// runs both. A tick that has begun is kept.
+// runs both. A tick that has begun must end first.
 const plan = `
 	insert into ticks_leases as job (name, schedule, first_tick, next_tick)
 	values (@name, @schedule, to_timestamp(@first), to_timestamp(@first))
 	on conflict (name) do update
 	set schedule = @schedule, seen_at = clock_timestamp(), first_tick = excluded.first_tick,
-	  next_tick = case when job.attempts > 0 then job.next_tick else excluded.next_tick end
-	where job.schedule <> @schedule
+	  next_tick = excluded.next_tick
+	where job.schedule <> @schedule and job.attempts = 0
 	  and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
 	returning 1`
 
 // Takes the lease, unless another replica has it or has just finished the tick.
 const take = `
-	update ticks_leases set owner = @owner, attempts = attempts + 1,
+	update ticks_leases set owner = @owner, attempts = attempts + 1, seen_at = greatest(seen_at, next_tick),
 	  locked_until = clock_timestamp() + make_interval(secs => @lease)
 	where name = @name and schedule = @stored and next_tick = to_timestamp(@due)
 	  and locked_until <= clock_timestamp()
@@ -177,6 +177,27 @@ func (job Job) Next(after int64) (int64, error) {
 	return 0, fmt.Errorf("%s has no next tick", job.Cron)
 }
 
+// Key returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date,
+// so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+func (job Job) Key(tick int64) (string, error) {
+	next, err := job.Next(tick - 1)
+	if err != nil {
+		return "", err
+	}
+
+	// Next has read both without an error.
+	times, _ := parser.Parse(job.Cron)
+	zone, _ := time.LoadLocation(job.Zone)
+	_, offset := utc(tick - 1).In(zone).Zone()
+	planned := times.Next(utc(tick - 1 + int64(offset)))
+	isDaily := times.Next(planned).Format(time.TimeOnly) == planned.Format(time.TimeOnly)
+
+	if isDaily && next == tick {
+		return job.Name + "-" + planned.Format(time.DateOnly), nil
+	}
+	return fmt.Sprint(job.Name, "-", tick), nil
+}
+
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
 type values = map[string]any
@@ -239,7 +260,12 @@ func (r *runner) plan(after int64) error {
 
 func (r *runner) runDue(stored string, due, now int64) (ran bool, err error) {
 	space := strings.LastIndex(stored, " ")
-	following, err := Job{Cron: stored[:space], Zone: stored[space+1:]}.Next(due)
+	owing := Job{Name: r.job.Name, Cron: stored[:space], Zone: stored[space+1:]}
+	key, err := owing.Key(due)
+	if err != nil {
+		return false, err
+	}
+	following, err := owing.Next(due)
 	if err != nil {
 		return false, err
 	}
@@ -253,7 +279,7 @@ func (r *runner) runDue(stored string, due, now int64) (ran bool, err error) {
 		r.log.Warn("the tick is more than a period late", "tick", tick)
 	}
 	outcome := finish
-	if err := r.work(tick, attempt); err != nil {
+	if err := r.work(tick, key, attempt); err != nil {
 		r.log.Error("the tick failed", "tick", tick, "error", err)
 		outcome = backOff
 	}
@@ -265,7 +291,7 @@ func (r *runner) runDue(stored string, due, now int64) (ran bool, err error) {
 }
 
 // work runs the job, and renews the lease each second.
-func (r *runner) work(tick time.Time, attempt values) (err error) {
+func (r *runner) work(tick time.Time, key string, attempt values) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), r.job.LongestRun)
 	defer cancel()
 	go func() {
@@ -286,7 +312,7 @@ func (r *runner) work(tick time.Time, attempt values) (err error) {
 			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
 		}
 	}()
-	return r.job.Run(ctx, tick)
+	return r.job.Run(ctx, tick, key)
 }
 
 // insist asks until the store answers, because a tick that is not recorded runs again.

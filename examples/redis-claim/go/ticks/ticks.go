@@ -4,8 +4,9 @@
 // A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
 // than your slowest run: Kubernetes kills after 30 s by default.
 //
-// Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
-// data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+// The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+// always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
+// comes back empty, due ticks are forgotten.
 //
 // Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 // until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -15,8 +16,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"regexp"
 	"runtime/debug"
 	"strings"
@@ -41,6 +44,11 @@ type Job struct {
 // Redis that has lost a claim, a paid tick looks like a missed one.
 const maxDelaySeconds = 60
 
+var errMayLoseData = errors.New(
+	"Redis can lose its data, and paid ticks would then run again. On the live server, " +
+		"run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. " +
+		"To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.")
+
 // Begins each script. A job is one hash, and the arguments are pairs of name and value.
 const prelude = `
 	local function named(list)
@@ -53,6 +61,12 @@ const prelude = `
 	local arg = named(ARGV)
 	local time = redis.call('TIME')
 	local now = time[1] + time[2] / 1e6`
+
+// Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+const check = `
+	local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+	local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+	return (evicts or not info:find('aof_enabled:1')) and {1} or {}`
 
 // Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which is
 // 0 if the store has another schedule or none.
@@ -70,10 +84,13 @@ const plan = `
 	return set('schedule', arg.schedule, 'seen_at', now, 'next_tick', arg.first)`
 
 // Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+// An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
 const claim = `
 	if job.owner == arg.owner then return {1} end
 	if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
-	return set('owner', arg.owner, 'seen_at', now, 'next_tick', arg.following)`
+	set('seen_at', now, 'next_tick', arg.following)
+	if (job.owner or ''):match('(.*) ') == arg.key then return {} end
+	return set('owner', arg.owner)`
 
 // Run runs the jobs side by side. It returns when stopping is done and the running jobs have ended.
 func Run(stopping context.Context, url string, jobs ...Job) error {
@@ -94,9 +111,24 @@ func Run(stopping context.Context, url string, jobs ...Job) error {
 	settings.ContextTimeoutEnabled = true
 	store := redis.NewClient(settings)
 	defer store.Close()
-	var running sync.WaitGroup
+
+	var runners []*runner
 	for _, job := range jobs {
 		r := &runner{store: store, job: job, stopping: stopping.Done(), log: slog.With("job", job.Name)}
+		r.isStoreAccepted = os.Getenv("TICKS_ACCEPT_DATA_LOSS") == "true"
+		runners = append(runners, r)
+	}
+	for _, r := range runners {
+		if err := r.checkStore(); errors.Is(err, errMayLoseData) {
+			return err
+		} else if err != nil {
+			slog.Warn("Redis does not answer, so each job checks it before its first poll", "error", err)
+			break
+		}
+	}
+
+	var running sync.WaitGroup
+	for _, r := range runners {
 		running.Go(r.run)
 	}
 	running.Wait()
@@ -147,6 +179,27 @@ func (job Job) Next(after int64) (int64, error) {
 	return 0, fmt.Errorf("%s has no next tick", job.Cron)
 }
 
+// Key returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date,
+// so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+func (job Job) Key(tick int64) (string, error) {
+	next, err := job.Next(tick - 1)
+	if err != nil {
+		return "", err
+	}
+
+	// Next has read both without an error.
+	times, _ := parser.Parse(job.Cron)
+	zone, _ := time.LoadLocation(job.Zone)
+	_, offset := utc(tick - 1).In(zone).Zone()
+	planned := times.Next(utc(tick - 1 + int64(offset)))
+	isDaily := times.Next(planned).Format(time.TimeOnly) == planned.Format(time.TimeOnly)
+
+	if isDaily && next == tick {
+		return job.Name + "-" + planned.Format(time.DateOnly), nil
+	}
+	return fmt.Sprint(job.Name, "-", tick), nil
+}
+
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
 type values = map[string]any
@@ -158,6 +211,8 @@ type runner struct {
 	stopping <-chan struct{}
 	log      *slog.Logger
 	started  int64
+
+	isStoreAccepted bool
 }
 
 func (r *runner) run() {
@@ -172,7 +227,22 @@ func (r *runner) run() {
 	}
 }
 
+func (r *runner) checkStore() error {
+	if r.isStoreAccepted {
+		return nil
+	}
+	answer, err := r.ask(check, nil)
+	if len(answer) > 0 {
+		return errMayLoseData
+	}
+	r.isStoreAccepted = err == nil
+	return err
+}
+
 func (r *runner) poll() (ran bool, err error) {
+	if err := r.checkStore(); err != nil {
+		return false, err
+	}
 	state, err := r.ask(poll, nil)
 	if err != nil {
 		return false, err
@@ -210,7 +280,12 @@ func (r *runner) runDue(due, now int64) (ran bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if claimed, err := r.insist(claim, values{"due": due, "following": following, "owner": rand.Text()}); !claimed {
+	key, err := r.job.Key(latest)
+	if err != nil {
+		return false, err
+	}
+	attempt := values{"due": due, "following": following, "key": key, "owner": key + " " + rand.Text()}
+	if claimed, err := r.insist(claim, attempt); !claimed {
 		return false, err
 	}
 	tooLate := now-latest > maxDelaySeconds

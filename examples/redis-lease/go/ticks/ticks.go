@@ -5,8 +5,9 @@
 // A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
 // than your slowest run: Kubernetes kills after 30 s by default.
 //
-// Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
-// data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+// The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+// always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
+// comes back empty, due ticks are forgotten.
 //
 // Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 // until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -16,8 +17,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"regexp"
 	"runtime/debug"
 	"strings"
@@ -38,9 +41,14 @@ type Job struct {
 	Lease time.Duration
 	// After LongestRun the job's context is cancelled, and its lease is left to run out.
 	LongestRun time.Duration
-	// Run gets the planned time.
-	Run func(ctx context.Context, tick time.Time) error
+	// Run gets the planned time, and a key that each retry of the tick gets too.
+	Run func(ctx context.Context, tick time.Time, key string) error
 }
+
+var errMayLoseData = errors.New(
+	"Redis can lose its data, and paid ticks would then run again. On the live server, " +
+		"run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. " +
+		"To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.")
 
 // Begins each script. A job is one hash, and the arguments are pairs of name and value.
 const prelude = `
@@ -55,6 +63,12 @@ const prelude = `
 	local time = redis.call('TIME')
 	local now = time[1] + time[2] / 1e6`
 
+// Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+const check = `
+	local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+	local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+	return (evicts or not info:find('aof_enabled:1')) and {1} or {}`
+
 // Keeps our schedule in force. Returns the time, when the stored schedule was last used, its next tick and its text.
 // A new job has the tick 0.
 const poll = `
@@ -64,17 +78,19 @@ const poll = `
 	return {now, tonumber(job.seen_at), due, job.schedule}`
 
 // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
-// runs both. A tick that has begun is kept.
+// runs both. A tick that has begun must end first.
 const plan = `
 	if job.schedule == arg.schedule then return {} end
 	if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
-	if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+	if tonumber(job.attempts or 0) > 0 then return {} end
+	set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0)
 	return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)`
 
 // Takes the lease, unless another replica has it or has just finished the tick.
 const take = `
 	if job.schedule ~= arg.stored or job.next_tick ~= arg.due then return {} end
 	if tonumber(job.locked_until) > now then return {} end
+	set('seen_at', math.max(job.seen_at, arg.due))
 	return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)`
 
 // Extends the lease if it is still ours. Answers only if the tick has passed to others: a store that has forgotten
@@ -120,9 +136,24 @@ func Run(stopping context.Context, url string, jobs ...Job) error {
 	settings.ContextTimeoutEnabled = true
 	store := redis.NewClient(settings)
 	defer store.Close()
-	var running sync.WaitGroup
+
+	var runners []*runner
 	for _, job := range jobs {
 		r := &runner{store: store, job: job, stopping: stopping.Done(), log: slog.With("job", job.Name)}
+		r.isStoreAccepted = os.Getenv("TICKS_ACCEPT_DATA_LOSS") == "true"
+		runners = append(runners, r)
+	}
+	for _, r := range runners {
+		if err := r.checkStore(); errors.Is(err, errMayLoseData) {
+			return err
+		} else if err != nil {
+			slog.Warn("Redis does not answer, so each job checks it before its first poll", "error", err)
+			break
+		}
+	}
+
+	var running sync.WaitGroup
+	for _, r := range runners {
 		running.Go(r.run)
 	}
 	running.Wait()
@@ -173,6 +204,27 @@ func (job Job) Next(after int64) (int64, error) {
 	return 0, fmt.Errorf("%s has no next tick", job.Cron)
 }
 
+// Key returns the key of a tick. If the schedule fires at most once a day, that is the name and the planned local date,
+// so a day keeps its key when its hour moves. Any other tick, such as one started by hand, has its time instead.
+func (job Job) Key(tick int64) (string, error) {
+	next, err := job.Next(tick - 1)
+	if err != nil {
+		return "", err
+	}
+
+	// Next has read both without an error.
+	times, _ := parser.Parse(job.Cron)
+	zone, _ := time.LoadLocation(job.Zone)
+	_, offset := utc(tick - 1).In(zone).Zone()
+	planned := times.Next(utc(tick - 1 + int64(offset)))
+	isDaily := times.Next(planned).Format(time.TimeOnly) == planned.Format(time.TimeOnly)
+
+	if isDaily && next == tick {
+		return job.Name + "-" + planned.Format(time.DateOnly), nil
+	}
+	return fmt.Sprint(job.Name, "-", tick), nil
+}
+
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
 type values = map[string]any
@@ -184,6 +236,8 @@ type runner struct {
 	stopping <-chan struct{}
 	log      *slog.Logger
 	started  int64
+
+	isStoreAccepted bool
 }
 
 func (r *runner) run() {
@@ -198,7 +252,22 @@ func (r *runner) run() {
 	}
 }
 
+func (r *runner) checkStore() error {
+	if r.isStoreAccepted {
+		return nil
+	}
+	answer, err := r.ask(check, nil)
+	if len(answer) > 0 {
+		return errMayLoseData
+	}
+	r.isStoreAccepted = err == nil
+	return err
+}
+
 func (r *runner) poll() (ran bool, err error) {
+	if err := r.checkStore(); err != nil {
+		return false, err
+	}
 	state, err := r.ask(poll, nil)
 	if err != nil {
 		return false, err
@@ -235,7 +304,12 @@ func (r *runner) plan(after int64) error {
 
 func (r *runner) runDue(stored string, due, now int64) (ran bool, err error) {
 	space := strings.LastIndex(stored, " ")
-	following, err := Job{Cron: stored[:space], Zone: stored[space+1:]}.Next(due)
+	owing := Job{Name: r.job.Name, Cron: stored[:space], Zone: stored[space+1:]}
+	key, err := owing.Key(due)
+	if err != nil {
+		return false, err
+	}
+	following, err := owing.Next(due)
 	if err != nil {
 		return false, err
 	}
@@ -249,7 +323,7 @@ func (r *runner) runDue(stored string, due, now int64) (ran bool, err error) {
 		r.log.Warn("the tick is more than a period late", "tick", tick)
 	}
 	outcome := finish
-	if err := r.work(tick, attempt); err != nil {
+	if err := r.work(tick, key, attempt); err != nil {
 		r.log.Error("the tick failed", "tick", tick, "error", err)
 		outcome = backOff
 	}
@@ -261,7 +335,7 @@ func (r *runner) runDue(stored string, due, now int64) (ran bool, err error) {
 }
 
 // work runs the job, and renews the lease each second.
-func (r *runner) work(tick time.Time, attempt values) (err error) {
+func (r *runner) work(tick time.Time, key string, attempt values) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), r.job.LongestRun)
 	defer cancel()
 	go func() {
@@ -282,7 +356,7 @@ func (r *runner) work(tick time.Time, attempt values) (err error) {
 			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
 		}
 	}()
-	return r.job.Run(ctx, tick)
+	return r.job.Run(ctx, tick, key)
 }
 
 // insist asks until the store answers, because a tick that is not recorded runs again.

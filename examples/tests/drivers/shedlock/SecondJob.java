@@ -4,7 +4,6 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.stereotype.Component;
-import org.springframework.transaction.support.TransactionTemplate;
 
 /** Another job with a done mark, which it moves each second. */
 @Component
@@ -12,8 +11,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 class SecondJob {
     private final DoneMark ticks;
 
-    SecondJob(JdbcTemplate db, TransactionTemplate transaction) {
-        ticks = new DoneMark(db, transaction, "second", "* * * * * *", "UTC");
+    SecondJob(JdbcTemplate db) {
+        ticks = new DoneMark(db, "second", "* * * * * *", "UTC");
     }
 
     @Scheduled(fixedDelay = 1000)

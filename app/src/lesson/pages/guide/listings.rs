@@ -19,9 +19,7 @@ pub(super) fn html(RecipeFile { role, path, text }: &RecipeFile, highlighted_sni
     let source_lines: Vec<&str> = text.lines().collect();
     // The later fold comes first, so that the earlier one keeps its place.
     let folds = match role {
-        FileRole::Job => {
-            [lab_only_fold(&source_lines), set_up_fold(&source_lines).or_else(|| imports_fold(&source_lines))]
-        }
+        FileRole::Job => [lab_only_fold(&source_lines), imports_fold(&source_lines)],
         _ => [Some((0..source_lines.len(), "lines")), None],
     };
     for (range, label) in folds.into_iter().flatten() {
@@ -55,21 +53,13 @@ fn imports_fold(lines: &[&str]) -> Option<Fold> {
     Some((first..last + 1, "lines of imports")).filter(|(range, _)| range.len() > 3)
 }
 
-/// The lines before the first `@Scheduled` method.
-fn set_up_fold(lines: &[&str]) -> Option<Fold> {
-    let method = lines.iter().position(|line| line.contains("@Scheduled("))?;
-    Some((0..method, "lines of imports and set-up"))
-}
-
-/// The function that only the lab's bank needs. It ends with its closing brace, or in Python with its `return`.
+/// The functions that only the lab's bank needs. They come last, apart from the end of a class or Python's start.
 fn lab_only_fold(lines: &[&str]) -> Option<Fold> {
     let first = lines.iter().position(|line| line.contains(LAB_ONLY_COMMENT))?;
-    let indent = lines[first].len() - lines[first].trim_start().len();
-    let is_python = lines[first].starts_with('#');
-    let is_last =
-        |line: &&str| if is_python { line.starts_with("    return") } else { line.get(indent..) == Some("}") };
-    let last = first + lines[first..].iter().position(is_last)?;
-    Some((first..last + 1, "lines for the lab’s bank"))
+    let is_in_class = lines[first].starts_with(' ');
+    let follows = |line: &&str| line.starts_with("if __name__") || (is_in_class && *line == "}");
+    let count = lines[first..].iter().take_while(|line| !follows(line)).count();
+    Some((first..first + count, "lines for the lab’s bank"))
 }
 
 #[cfg(test)]

@@ -157,7 +157,9 @@ fn rows(job: &JobProfile, recorded_app: &RecordedApp) -> (Vec<NightRow>, Vec<Nig
 fn outage_detail(job: &JobProfile) -> &'static str {
     match job.recommendation().recipe() {
         None => Trial::AllDown.detail(),
-        Some(Recipe::Lease(..) | Recipe::Finale) => "The missed tick is caught up at the next start, however late",
+        Some(Recipe::Lease(..) | Recipe::Finale | Recipe::Rows(..)) => {
+            "The missed tick is caught up at the next start, however late"
+        }
         Some(Recipe::Claim(JobStore::Postgres)) => "Only the latest missed tick is caught up, and only within an hour",
         Some(Recipe::Claim(JobStore::Redis)) => "Only the latest missed tick is caught up, and only within a minute",
     }

@@ -85,13 +85,18 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
         (FileRole::Helper, None) if recommendation == Recommendation::ShedLock(JobStore::Redis) => {
             "It turns ShedLock on, and adds a scheduler that lets a running job finish during a deployment."
         }
-        (FileRole::Helper, None) => "It turns ShedLock on, and makes it use the database’s clock.",
-        (FileRole::Helper, Some(Recipe::Finale)) if name == "DoneMark.java" => {
+        (FileRole::Helper, _) if name == "Cron.java" => {
+            "It works out the ticks and their keys, also on the days when the clocks change."
+        }
+        (FileRole::Helper, _) if name == "Timeouts.java" => {
+            "It keeps the lock’s statements from waiting for ever, and leaves your own as they are."
+        }
+        (FileRole::Helper, _) if name == "DoneMark.java" => {
             "It reads the done mark, and tells the job which ticks are still to be paid."
         }
-        (FileRole::Helper, Some(Recipe::Finale)) => {
-            "It turns ShedLock on and renews the lease. It replaces your own `LockProvider`, so all your jobs need a \
-             `lockAtMostFor` of 30 seconds or more."
+        (FileRole::Helper, None | Some(Recipe::Finale)) => {
+            "It turns ShedLock on, with the database’s clock, and renews each lease of 30 seconds or more. It replaces \
+             your own `LockProvider`."
         }
         (FileRole::Helper, Some(_)) => "This helper is both the timer and the lock, so remove your existing ones.",
         (FileRole::Properties, None) => {
@@ -160,7 +165,18 @@ mod tests {
         let RecipeCode { job, others, .. } = code(&JobProfile::default(), None);
         let mut steps: Vec<RecipeStep> = others.into_iter().chain([job]).collect();
         steps.sort_by_key(|step| step.number);
-        let names = ["pom.xml", "schema.sql", "DoneMark", "Locks", "properties", "SettleInvoices", "Bank", "test"];
+        let names = [
+            "pom.xml",
+            "schema.sql",
+            "DoneMark",
+            "Locks",
+            "Cron",
+            "Timeouts",
+            "properties",
+            "SettleInvoices",
+            "Bank",
+            "test",
+        ];
         assert_eq!(steps.len(), names.len());
         for ((number, step), name) in (1..).zip(steps).zip(names) {
             assert!(step.number == number && step.title.contains(name), "{number}: {}", step.title);

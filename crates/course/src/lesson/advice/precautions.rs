@@ -36,6 +36,11 @@ impl JobProfile {
     pub fn timing(&self) -> String {
         let (_, limit) = self.length.run_time_limit();
         match self.recommendation().recipe() {
+            None if self.store == JobStore::Postgres => format!(
+                "`Locks` renews the lease for as long as the job runs, even if it hangs, so give each call a timeout. \
+                 A tick that comes during a run is skipped, and after a crash no tick runs for up to {limit}. A replica \
+                 whose timer is late by more than `lockAtLeastFor` can repeat the tick."
+            ),
             None => format!(
                 "Keep `lockAtMostFor` well above your slowest run. A tick that comes during a run is skipped, and \
                  after a crash no tick runs for up to {limit}. A replica whose timer is late by more than \
@@ -51,6 +56,7 @@ impl JobProfile {
                  after {limit}, or when it has lost its lease. The job may keep running anyway, so the rows it writes \
                  need a unique index on the tick."
             ),
+            Some(Recipe::Rows(..)) => "A row whose call outlasts its time limit counts as failed.".to_owned(),
             Some(Recipe::Claim(_)) => {
                 "Nobody retries a tick that has failed, so raise an alarm when its payment is missing. If a failover \
                  loses a claim, the tick can still be paid twice. Another replica may begin the next tick during a run."
@@ -74,7 +80,7 @@ impl JobProfile {
             None => "Check the lock’s times against your runs",
             Some(Recipe::Finale) => "Give each call a timeout, and watch the renewals",
             Some(Recipe::Lease(..)) => "Expect a cancelled job to keep running",
-            Some(Recipe::Claim(_)) => "Raise an alarm when a payment is missing",
+            Some(Recipe::Claim(_) | Recipe::Rows(..)) => "Raise an alarm when a payment is missing",
         };
         let paragraphs = [
             (true, &*self.timing()),
@@ -85,8 +91,8 @@ impl JobProfile {
                  failed renewal and retries it until the lease ends.",
             ),
             (
-                self.has_helper() && self.key == KeySupport::No,
-                "Outside UTC, a time zone update can move a tick, so the job can run twice that day.",
+                matches!(self.recommendation().recipe(), Some(Recipe::Lease(_, KeySupport::No))),
+                "If a new schedule or a time zone update moves a daily tick, the job can run twice that day.",
             ),
         ];
         Precaution::from_conditional(title, &paragraphs)
@@ -102,8 +108,7 @@ impl JobProfile {
             ),
             (
                 has_retries && self.key == KeySupport::Yes,
-                "Give each payment of a tick its own key, and fix a failing tick before your bank forgets its keys. \
-                 Outside UTC, a time zone update can move a tick, so build a daily job’s key from the local date.",
+                "Give each payment of a tick its own key, and fix a failing tick before your bank forgets its keys.",
             ),
             (
                 has_retries && self.key == KeySupport::No,
@@ -144,8 +149,7 @@ impl JobProfile {
             (
                 self.is_finale(),
                 "Deploy between two ticks. The first start waits for the next tick. If you change the schedule, the \
-                 old and the new one both run until the deployment is over, and a daily job that moves from 02:00 to \
-                 14:00 at noon runs twice that day.",
+                 old and the new one both run until the deployment is over.",
             ),
             (
                 self.is_finale(),
@@ -195,6 +199,11 @@ impl JobProfile {
                  are slower and fail when Redis is full, so don’t set them on your cache.",
             ),
             (
+                is_redis && self.has_helper(),
+                "The helper refuses to start without the first, or if Redis may evict its data. It can’t see \
+                 `appendfsync`, so check that one yourself.",
+            ),
+            (
                 is_redis,
                 "Restarting Redis to turn on `appendonly` can erase its data. Back it up, and run `CONFIG SET appendonly yes` on the \
                  live server. Change its configuration only when `INFO persistence` shows no rewrite in progress, scheduled or failed.",
@@ -202,7 +211,8 @@ impl JobProfile {
             (
                 is_redis,
                 "ElastiCache lacks the two `append` settings. You can use its durability with synchronous writes \
-                 instead, but that needs Valkey 9 or later in cluster mode. We haven’t tested that.",
+                 instead, but that needs Valkey 9 or later in cluster mode. We haven’t tested that, and our helpers \
+                 start there only with `TICKS_ACCEPT_DATA_LOSS=true`.",
             ),
             (
                 is_redis && !is_java,
@@ -214,9 +224,8 @@ impl JobProfile {
     }
 
     fn helper_precaution(&self) -> Precaution {
-        let text = "This job has no timeout for a run that hangs and no back-off for its retries, and a daylight \
-            saving change can skip or repeat a tick. If that matters, or you have many such jobs, the 300-line helper \
-            in `examples/database-lease` is worth the extra code.";
+        let text = "This job has no timeout for a run that hangs and no back-off for its retries. If that matters, or \
+            you have many such jobs, the helper in `examples/database-lease` is worth the extra code.";
         Precaution::from_conditional("Decide whether you need our helper instead", &[(self.is_finale(), text)])
     }
 }

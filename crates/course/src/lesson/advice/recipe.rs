@@ -1,7 +1,9 @@
 //! The recipes in `examples/`. The page and `aegis app` both take their text from here, so the code that a learner
-//! copies is the code that was measured, apart from its settings and the place of the lines for the lab's bank.
+//! copies is the code that was measured, apart from its settings.
 //!
 //! A recipe is a small, tested application that runs a scheduled job safely on several replicas.
+
+mod files;
 
 use serde::{Deserialize, Serialize};
 
@@ -9,16 +11,14 @@ use super::{JobStore, shedlock};
 
 /// A recipe without its key lacks the line that contains this.
 pub const KEY_HEADER: &str = "Idempotency-Key";
-/// The schedule and the zone in a job's file, with their quotes.
-const TESTED_CRON: &str = "\"*/10 * * * * *\"";
-const TESTED_ZONE: &str = "\"UTC\"";
-/// The lease in a job's file. It is short, so that a test takes minutes.
-pub const TESTED_LEASE_S: u32 = 12;
-const TESTED_LONGEST_RUN_S: u32 = 300;
-/// The lease in the code to copy. The helper renews it, so it does not depend on the job's length.
+/// The schedule, the zone and the longest run in a job's file, which the page replaces.
+const SHIPPED_CRON: &str = "0 0 2 * * *";
+const SHIPPED_ZONE: &str = "\"UTC\"";
+const SHIPPED_LONGEST_RUN_S: u32 = 300;
+/// The lease in a job's file. The helper renews it, so it does not depend on the job's length.
 pub const LEASE_S: u32 = 60;
-/// The comment above the code that only the lab's bank needs, without its comment sign.
-const LAB_ONLY_COMMENT: &str = "Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.";
+/// The lease in `aegis.toml`. It is short, so that a test takes minutes.
+pub const TESTED_LEASE_S: u32 = 12;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipe {
@@ -28,6 +28,17 @@ pub enum Recipe {
     Claim(JobStore),
     /// The finale's job: ShedLock with a done mark, a retry and a key. It has no helper, and exists only in Java.
     Finale,
+    /// Claims each row instead of the job. Sends it exactly once with a key, and at most once without.
+    Rows(RowSource, KeySupport),
+}
+
+/// Who adds the rows of [`Recipe::Rows`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RowSource {
+    /// The application, in the transaction of its own change.
+    Outbox,
+    /// A tick.
+    Batch,
 }
 
 /// A recipe in one language.
@@ -87,24 +98,14 @@ impl RecipeLanguage {
         }
     }
 
-    /// Moves the lines for the lab's bank out of the job, into a function at the end of its file. In Java and Python
-    /// they are there already.
-    fn with_lab_code_last(self, job: &str) -> String {
-        let comment = format!("// {LAB_ONLY_COMMENT}\n");
-        let Some((before, rest)) = job.split_once(&comment) else { return job.to_owned() };
-        let moved = match self {
-            RecipeLanguage::Java | RecipeLanguage::Python => None,
-            RecipeLanguage::Node => rest.split_once(",\n").map(|(option, after)| {
-                let body = option.trim_start().replacen("redirect:", "return", 1);
-                ("redirect: redirects(),", after, format!("function redirects() {{\n  {body};\n}}"))
-            }),
-            RecipeLanguage::Go => rest.split_once("\n\t}\n").map(|(block, after)| {
-                let function = format!("func limitRedirects(client *http.Client) {{\n{block}\n\t}}\n}}");
-                ("limitRedirects(&client)", after, function)
-            }),
-        };
-        let Some((call, after, function)) = moved else { return job.to_owned() };
-        format!("{before}{call}\n{after}\n{comment}{function}\n")
+    /// How a job's file says whether its receiver takes keys.
+    fn takes_keys(self, value: bool) -> String {
+        match self {
+            RecipeLanguage::Java => format!("takesKeys = {value}"),
+            RecipeLanguage::Python => format!("takes_keys={}", if value { "True" } else { "False" }),
+            RecipeLanguage::Node => format!("takesKeys: {value}"),
+            RecipeLanguage::Go => format!("TakesKeys: {value}"),
+        }
     }
 }
 
@@ -130,54 +131,6 @@ pub struct RecipeFile {
     pub text: String,
 }
 
-macro_rules! folder {
-    ($folder:expr, $($role:ident $path:literal),*) => {
-        &[$((FileRole::$role, $path, include_str!(concat!("../../../../../examples/", $folder, "/", $path)))),*]
-    };
-}
-
-/// The files of a recipe in a language. The first is the job.
-macro_rules! files {
-    ($recipe:literal, $language:expr $(, $tables:literal)?) => {
-        match $language {
-            RecipeLanguage::Java => folder!(
-                concat!($recipe, "/java"),
-                Job "src/main/java/com/example/demo/SettleInvoices.java",
-                Helper "src/main/java/com/example/demo/Ticks.java",
-                $(Tables $tables,)?
-                Libraries "pom.xml",
-                Scaffolding "src/main/resources/application.properties",
-                Scaffolding "src/main/java/com/example/demo/DemoApplication.java",
-                Scaffolding "aegis.toml"
-            ),
-            RecipeLanguage::Python => folder!(
-                concat!($recipe, "/python"),
-                Job "job.py",
-                Helper "ticks.py",
-                $(Tables $tables,)?
-                Libraries "requirements.txt",
-                Scaffolding "aegis.toml"
-            ),
-            RecipeLanguage::Node => folder!(
-                concat!($recipe, "/node"),
-                Job "job.mjs",
-                Helper "ticks.mjs",
-                $(Tables $tables,)?
-                Libraries "package.json",
-                Scaffolding "aegis.toml"
-            ),
-            RecipeLanguage::Go => folder!(
-                concat!($recipe, "/go"),
-                Job "job.go",
-                Helper "ticks/ticks.go",
-                $(Tables $tables,)?
-                Libraries "go.mod",
-                Scaffolding "aegis.toml"
-            ),
-        }
-    };
-}
-
 impl RecipeVariant {
     pub const FINALE: RecipeVariant = RecipeVariant { recipe: Recipe::Finale, language: RecipeLanguage::Java };
 
@@ -185,7 +138,9 @@ impl RecipeVariant {
         let recipes_for_store =
             |store| [Recipe::Lease(store, KeySupport::Yes), Recipe::Lease(store, KeySupport::No), Recipe::Claim(store)];
         let recipes = [JobStore::Postgres, JobStore::Redis].into_iter().flat_map(recipes_for_store);
+        let recipes_for_source = |source| [Recipe::Rows(source, KeySupport::Yes), Recipe::Rows(source, KeySupport::No)];
         recipes
+            .chain([RowSource::Outbox, RowSource::Batch].into_iter().flat_map(recipes_for_source))
             .flat_map(|recipe| RecipeLanguage::ALL.map(|language| RecipeVariant { recipe, language }))
             .chain([RecipeVariant::FINALE])
     }
@@ -197,13 +152,15 @@ impl RecipeVariant {
             Recipe::Claim(JobStore::Postgres) => "claim-per-tick",
             Recipe::Lease(JobStore::Redis, _) => "redis-lease",
             Recipe::Claim(JobStore::Redis) => "redis-claim",
+            Recipe::Rows(RowSource::Outbox, _) => "claim-per-row",
+            Recipe::Rows(RowSource::Batch, _) => "claim-per-row-batch",
             Recipe::Finale => return "shedlock".to_owned(),
         };
         format!("{folder}-{}{}", self.language.name(), if self.drops_key() { "-no-key" } else { "" })
     }
 
     fn drops_key(self) -> bool {
-        matches!(self.recipe, Recipe::Lease(_, KeySupport::No))
+        matches!(self.recipe, Recipe::Lease(_, KeySupport::No) | Recipe::Rows(_, KeySupport::No))
     }
 
     /// The variant whose results stand for this one. Without its key, a recipe is measured only in Go.
@@ -217,31 +174,20 @@ impl RecipeVariant {
 
     /// The whole application, as it is measured.
     pub fn files(self) -> Vec<RecipeFile> {
-        let files: &[(FileRole, &str, &str)] = match self.recipe {
-            Recipe::Lease(JobStore::Postgres, _) => files!("database-lease", self.language, "schema.sql"),
-            Recipe::Claim(JobStore::Postgres) => files!("claim-per-tick", self.language, "schema.sql"),
-            Recipe::Lease(JobStore::Redis, _) => files!("redis-lease", self.language),
-            Recipe::Claim(JobStore::Redis) => files!("redis-claim", self.language),
-            Recipe::Finale => folder!(
-                "shedlock",
-                Job "src/main/java/com/example/demo/SettleInvoices.java",
-                Properties "src/main/resources/application.properties",
-                Helper "src/main/java/com/example/demo/DoneMark.java",
-                JobClass "src/main/java/com/example/demo/Bank.java",
-                Helper "src/main/java/com/example/demo/Locks.java",
-                Tables "schema.sql",
-                Libraries "pom.xml",
-                Scaffolding "src/main/java/com/example/demo/DemoApplication.java",
-                Scaffolding "aegis.toml"
-            ),
+        let file = |&(role, path, text): &files::ShippedFile| {
+            let text = if self.drops_key() { self.without_key(text) } else { text.to_owned() };
+            RecipeFile { role, path, text }
         };
-        let is_kept = |line: &&str| !(self.drops_key() && line.contains(KEY_HEADER));
-        let file = |&(role, path, text): &(FileRole, &'static str, &str)| RecipeFile {
-            role,
-            path,
-            text: text.split_inclusive('\n').filter(is_kept).collect(),
-        };
-        files.iter().map(file).collect()
+        files::of(self).iter().map(file).collect()
+    }
+
+    /// A file of the version for a receiver that takes no key, which can promise less.
+    fn without_key(self, text: &str) -> String {
+        let promise = if matches!(self.recipe, Recipe::Rows(..)) { "at-most-once" } else { "at-least-once" };
+
+        let text: String = text.split_inclusive('\n').filter(|line| !line.contains(KEY_HEADER)).collect();
+        text.replace(&self.language.takes_keys(true), &self.language.takes_keys(false))
+            .replace("promise = \"exactly-once\"", &format!("promise = \"{promise}\""))
     }
 
     /// What a learner copies into a project of their own.
@@ -249,7 +195,7 @@ impl RecipeVariant {
         let adapt_file = |file: RecipeFile| {
             let text = match (file.role, self.language) {
                 (FileRole::Scaffolding, _) => return None,
-                (FileRole::Job, _) => self.language.with_lab_code_last(&self.with_settings(&file.text, settings)),
+                (FileRole::Job, _) => self.with_settings(&file.text, settings),
                 (FileRole::Properties, _) => shedlock::filled_properties(&file.text, settings),
                 (FileRole::Libraries, RecipeLanguage::Java) => dependencies(&file.text),
                 _ => return Some(file),
@@ -261,10 +207,9 @@ impl RecipeVariant {
 
     fn with_settings(self, job: &str, settings: &JobSettings) -> String {
         let seconds = |count| self.language.seconds(count);
-        job.replace(&seconds(TESTED_LEASE_S), &seconds(LEASE_S))
-            .replace(&seconds(TESTED_LONGEST_RUN_S), &seconds(settings.longest_run_s))
-            .replace(TESTED_ZONE, &format!("{:?}", settings.zone))
-            .replace(TESTED_CRON, &format!("{:?}", settings.cron))
+        job.replace(&seconds(SHIPPED_LONGEST_RUN_S), &seconds(settings.longest_run_s))
+            .replace(SHIPPED_ZONE, &format!("{:?}", settings.zone))
+            .replace(SHIPPED_CRON, &settings.cron.escape_debug().to_string())
     }
 }
 
@@ -280,7 +225,7 @@ mod tests {
 
     fn settings() -> JobSettings {
         JobSettings {
-            cron: "0 0 2 * * *".to_owned(),
+            cron: "0 30 6 * * *".to_owned(),
             zone: "Asia/Tokyo".to_owned(),
             longest_run_s: 1800,
             gap_ms: Some(60_000),
@@ -289,13 +234,15 @@ mod tests {
 
     #[test]
     fn each_setting_has_one_place_in_the_job_and_the_helper_is_copied_as_measured() {
-        for variant in RecipeVariant::all().filter(|variant| *variant != RecipeVariant::FINALE) {
+        for variant in
+            RecipeVariant::all().filter(|variant| matches!(variant.recipe, Recipe::Lease(..) | Recipe::Claim(_)))
+        {
             let measured = variant.files();
             let shown = variant.files_to_copy(&settings());
             let added = |text: &str| shown[0].text.matches(text).count() - measured[0].text.matches(text).count();
             let times = usize::from(matches!(variant.recipe, Recipe::Lease(..)));
-            let counts = ["\"0 0 2 * * *\"", "\"Asia/Tokyo\"", "1800", &variant.language.seconds(LEASE_S)].map(added);
-            assert_eq!(counts, [1, 1, times, times], "{}", variant.name());
+            let counts = ["0 30 6 * * *", "\"Asia/Tokyo\"", "1800"].map(added);
+            assert_eq!(counts, [1, 1, times], "{}", variant.name());
             assert_eq!((shown[1].role, &shown[1]), (FileRole::Helper, &measured[1]));
         }
     }
@@ -307,17 +254,51 @@ mod tests {
             assert!(RecipeVariant::FINALE.files().contains(file), "{}", file.path);
         }
         let properties = &shown[1].text;
-        for part in ["cron=0 0 2 * * *\n", "zone=Asia/Tokyo\n", "most=10m", "least=30s", "delay=1m", "pool.size="] {
+        for part in ["cron=0 30 6 * * *\n", "zone=Asia/Tokyo\n", "most=10m", "least=30s", "delay=1m", "pool.size="] {
             assert!(properties.contains(part), "{part} in {properties}");
         }
         assert!(!properties.contains("datasource"), "{properties}");
     }
 
     #[test]
-    fn only_the_manifest_lets_a_job_follow_redirects() {
+    fn only_the_manifest_follows_redirects_speeds_up_the_schedule_or_accepts_a_loss_of_data() {
         for variant in RecipeVariant::all() {
-            let files = variant.files().into_iter().filter(|file| file.text.contains("FOLLOW_REDIRECTS=true"));
-            assert_eq!(files.map(|file| file.path).collect::<Vec<_>>(), ["aegis.toml"], "{}", variant.name());
+            for setting in ["FOLLOW_REDIRECTS=true", "*/10 * * * * *", " TICKS_ACCEPT_DATA_LOSS=true\n"] {
+                let files = variant.files().into_iter().filter(|file| file.text.contains(setting));
+                assert!(files.into_iter().all(|file| file.path == "aegis.toml"), "{setting} in {}", variant.name());
+            }
+        }
+    }
+
+    #[test]
+    fn the_leases_that_the_page_names_are_those_of_the_files() {
+        for variant in RecipeVariant::all().filter(|variant| matches!(variant.recipe, Recipe::Lease(..))) {
+            let files = variant.files();
+            let setting = files[0].text.lines().find(|line| line.contains("LEASE_S") || line.contains("lease-s"));
+            assert!(setting.unwrap().contains(&LEASE_S.to_string()), "{}", variant.name());
+            assert!(files.last().unwrap().text.contains(&format!("SETTLE_LEASE_S={TESTED_LEASE_S}")));
+        }
+    }
+
+    #[test]
+    fn a_shared_file_is_the_same_in_all_recipes_and_a_job_names_itself_once() {
+        let mut texts = std::collections::BTreeMap::new();
+        for variant in RecipeVariant::all() {
+            let files = variant.files();
+            let names =
+                ["settle-invoices", "send-mails", "pay-merchants"].map(|name| files[0].text.matches(name).count());
+            assert_eq!(names.iter().sum::<usize>(), 1, "{}", variant.name());
+
+            let is_shared = |file: &RecipeFile| file.role == FileRole::Helper || file.path == "rows.sql";
+            for file in files.into_iter().filter(is_shared) {
+                // Outside Java, each recipe for ticks has its own helper of this name.
+                let is_of_other_recipe = matches!(variant.recipe, Recipe::Claim(_) | Recipe::Lease(JobStore::Redis, _));
+                if is_of_other_recipe && file.path.starts_with("ticks") {
+                    continue;
+                }
+                let first = texts.entry(file.path).or_insert_with(|| file.text.clone());
+                assert!(*first == file.text, "{} differs in {}", file.path, variant.name());
+            }
         }
     }
 
@@ -326,49 +307,44 @@ mod tests {
         for variant in RecipeVariant::all() {
             let files = variant.files_to_copy(&settings());
             let file = files.iter().find(|file| file.text.contains("FOLLOW_REDIRECTS")).unwrap();
-            let (job, lab) = file.text.split_once(LAB_ONLY_COMMENT).unwrap();
+            let (job, lab) = file.text.split_once("Only the lab's bank needs redirects.").unwrap();
             assert!(job.contains("2xx") || job.contains("the bank answered"), "{}", variant.name());
-            assert!(!job.contains("FOLLOW_REDIRECTS") && lab.lines().count() < 15, "{}", variant.name());
+            assert!(!job.contains("FOLLOW_REDIRECTS") && lab.lines().count() < 20, "{}", variant.name());
         }
     }
 
     #[test]
-    fn in_node_and_go_the_moved_lines_become_a_function_that_the_job_calls() {
-        let job = |language| {
-            RecipeVariant { recipe: Recipe::Claim(JobStore::Redis), language }.files_to_copy(&settings()).remove(0).text
-        };
-        let node = job(RecipeLanguage::Node);
-        assert!(node.contains("\"POST\",\n      redirect: redirects(),\n      signal"), "{node}");
-        let function = r#"
-function redirects() {
-  return process.env.FOLLOW_REDIRECTS === "true" ? "follow" : "manual";
-}
-"#;
-        assert!(node.ends_with(function), "{node}");
-        let go = job(RecipeLanguage::Go);
-        assert!(go.contains("}\n\tlimitRedirects(&client)\n\tresponse, err :="), "{go}");
-        assert!(go.contains("\nfunc limitRedirects(client *http.Client) {\n\tif os.Getenv("), "{go}");
-        assert!(go.ends_with("ErrUseLastResponse\n\t\t}\n\t}\n}\n"), "{go}");
-    }
-
-    #[test]
-    fn the_variant_without_a_key_lacks_one_line_and_never_mentions_idempotency() {
+    fn the_variant_without_a_key_sends_none_and_promises_less() {
         for variant in RecipeVariant::all() {
-            let Recipe::Lease(store, KeySupport::No) = variant.recipe else { continue };
-            let with = RecipeVariant { recipe: Recipe::Lease(store, KeySupport::Yes), ..variant }.files();
-            let without = variant.files();
-            assert_eq!(with[0].text.lines().count(), without[0].text.lines().count() + 1);
-            assert!(!without[0].text.to_ascii_lowercase().contains("idempoten"), "{}", variant.name());
-            assert_eq!(with[1..], without[1..]);
+            let (recipe, promise) = match variant.recipe {
+                Recipe::Lease(store, KeySupport::No) => (Recipe::Lease(store, KeySupport::Yes), "at-least-once"),
+                Recipe::Rows(source, KeySupport::No) => (Recipe::Rows(source, KeySupport::Yes), "at-most-once"),
+                _ => continue,
+            };
+            let (mut with, mut without) = (RecipeVariant { recipe, ..variant }.files(), variant.files());
+
+            let job = without.remove(0).text;
+            assert_eq!(with.remove(0).text.lines().count(), job.lines().count() + 1);
+            assert!(!job.to_ascii_lowercase().contains("idempoten"), "{}", variant.name());
+            assert_eq!(job.contains(&variant.language.takes_keys(false)), matches!(recipe, Recipe::Rows(..)));
+
+            assert!(with.pop().unwrap().text.contains("exactly-once") && without.pop().unwrap().text.contains(promise));
+            assert_eq!(with, without);
         }
     }
 
     #[test]
     fn the_documented_names_exist() {
         let names: Vec<String> = RecipeVariant::all().map(RecipeVariant::name).collect();
-        for name in
-            ["database-lease-*", "database-lease-*-no-key", "claim-per-tick-*", "redis-lease-*", "redis-lease-*-no-key"]
-        {
+        for name in [
+            "database-lease-*",
+            "database-lease-*-no-key",
+            "claim-per-tick-*",
+            "redis-lease-*",
+            "redis-lease-*-no-key",
+            "claim-per-row-*",
+            "claim-per-row-batch-*-no-key",
+        ] {
             for language in ["java", "python", "node", "go"] {
                 assert!(names.contains(&name.replace('*', language)), "{name} in {language}");
             }

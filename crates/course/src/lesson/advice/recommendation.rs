@@ -5,6 +5,7 @@ use super::cron_library;
 use super::recipe::{JobSettings, KeySupport, Recipe, RecipeFile, RecipeLanguage, RecipeVariant, TESTED_LEASE_S};
 use super::schedule::{CronSchedule, TickSource};
 use super::{JobProfile, JobStore, RunLength, WorstFailure, shedlock};
+use crate::lesson::finale::AT_MOST_MS;
 use crate::lesson::times::Times;
 
 /// Stands in the code while the learner has given no valid schedule, as `ZONE_PLACEHOLDER` does for the zone. No
@@ -45,7 +46,7 @@ impl Recommendation {
 
     pub fn tick_source(self) -> TickSource {
         match self {
-            Recommendation::ShedLock(_) | Recommendation::Recipe(RecipeVariant::FINALE) => TickSource::Spring,
+            Recommendation::ShedLock(_) => TickSource::Spring,
             Recommendation::Recipe(_) => TickSource::Helper,
         }
     }
@@ -54,6 +55,7 @@ impl Recommendation {
         match self.recipe() {
             None => "Add @SchedulerLock, and set both of its times",
             Some(Recipe::Finale) => "Take the job that you fixed: ShedLock, a retry and a key",
+            Some(Recipe::Rows(..)) => "Claim each row in Postgres",
             Some(Recipe::Claim(JobStore::Postgres)) => "Claim each tick in Postgres",
             Some(Recipe::Claim(JobStore::Redis)) => "Claim each tick in Redis",
             Some(Recipe::Lease(JobStore::Postgres, KeySupport::Yes)) => {
@@ -72,7 +74,9 @@ impl Recommendation {
     /// What was measured, as in "this code with a lease of 12 s".
     pub fn measured_code(self) -> String {
         match self {
-            Recommendation::ShedLock(JobStore::Postgres) => "ShedLock with times of a few seconds".to_owned(),
+            Recommendation::ShedLock(JobStore::Postgres) => {
+                "ShedLock without renewal, with times of a few seconds".to_owned()
+            }
             Recommendation::ShedLock(JobStore::Redis) => {
                 "ShedLock on Postgres, not on Redis, with times of a few seconds".to_owned()
             }
@@ -165,12 +169,14 @@ impl JobProfile {
 
     /// The job and the lock times of the recommended code, if that uses ShedLock and they can be played.
     pub fn lock_times(&self, schedule: Option<&CronSchedule>) -> Option<Times> {
-        let is_renewed = match self.recommendation() {
-            Recommendation::ShedLock(_) => false,
-            Recommendation::Recipe(RecipeVariant::FINALE) => true,
-            Recommendation::Recipe(_) => return None,
-        };
-        shedlock::times(&self.settings(schedule), is_renewed)
+        let settings = self.settings(schedule);
+        match self.recommendation() {
+            Recommendation::ShedLock(store) => {
+                shedlock::times(&settings, shedlock::longest_run_ms(&settings), store == JobStore::Postgres)
+            }
+            Recommendation::Recipe(RecipeVariant::FINALE) => shedlock::times(&settings, AT_MOST_MS, true),
+            Recommendation::Recipe(_) => None,
+        }
     }
 
     /// The files to copy, the job first. `schedule` is `None` while the learner's cannot be read.

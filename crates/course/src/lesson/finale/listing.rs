@@ -96,6 +96,9 @@ fn extract_method(source: &'static str, annotation: &'static str) -> impl Iterat
     lines.map(move |line| {
         line.replacen("    ", "", 1)
             .replace("    ", "  ")
+            .replace("NAME", "\"settle-invoices\"")
+            .replace("tick.time()", "tick")
+            .replace("tick.key()", "\"settle-invoices-\" + dateOf(tick)")
             .replace("${settle.cron}", CRON)
             .replace("${settle.zone}", "UTC")
             .replace("${settle.lock-at-most}", &minutes(AT_MOST_MS))

@@ -1,8 +1,8 @@
-//! The code to copy for a Spring job that only gets a `@SchedulerLock`. On Postgres, it is set up like the gallery's
-//! `spring-shedlock`. Also fills in the times of the finale's job.
+//! The code to copy for a Spring job that only gets a `@SchedulerLock`. On Postgres, it shares its configuration with the
+//! finale's job, so that both can live in one service. Also fills in the times of the finale's job.
 
 use super::JobStore;
-use super::recipe::{FileRole, JobSettings, RecipeFile};
+use super::recipe::{FileRole, JobSettings, RecipeFile, RecipeVariant};
 use crate::lesson::finale::{AT_LEAST_MS, AT_MOST_MS, RETRY_DELAY_MS};
 use crate::lesson::times::duration::for_shedlock;
 use crate::lesson::times::{LONGEST_PERIOD_MS, Times, TimesForm};
@@ -21,12 +21,12 @@ fn at_least_ms(settings: &JobSettings) -> u64 {
     settings.gap_ms.map_or(AT_LEAST_MS, |ms| AT_LEAST_MS.min(ms.unsigned_abs() / 2))
 }
 
-fn longest_run_ms(settings: &JobSettings) -> u64 {
+pub(super) fn longest_run_ms(settings: &JobSettings) -> u64 {
     u64::from(settings.longest_run_s) * 1000
 }
 
-/// The code's lock times, if the page that tries them can play its schedule. The finale's job renews its lease.
-pub(super) fn times(settings: &JobSettings, is_renewed: bool) -> Option<Times> {
+/// The code's lock times, if the page that tries them can play its schedule. `Locks` renews the lease.
+pub(super) fn times(settings: &JobSettings, at_most_ms: u64, is_renewed: bool) -> Option<Times> {
     let slowest_ms = longest_run_ms(settings) / 3;
     // No run or lock lasts a week, so a monthly job has the same results as a weekly one.
     let period_ms = settings.gap_ms?.unsigned_abs().min(LONGEST_PERIOD_MS);
@@ -36,7 +36,7 @@ pub(super) fn times(settings: &JobSettings, is_renewed: bool) -> Option<Times> {
         slowest_ms,
         late_ms: 2000,
         at_least_ms: at_least_ms(settings),
-        at_most_ms: if is_renewed { AT_MOST_MS } else { longest_run_ms(settings) },
+        at_most_ms,
         is_renewed,
     };
     TimesForm::from(times).read().ok()
@@ -67,15 +67,18 @@ pub(super) fn files(store: JobStore, settings: &JobSettings) -> Vec<RecipeFile> 
         .replace("AT_LEAST", &for_shedlock(at_least_ms(settings)))
         .replace("\"ZONE\"", &format!("{:?}", settings.zone))
         .replace("\"CRON\"", &format!("{:?}", settings.cron));
-    let (path, locks_class, provider, shutdown_properties) = match store {
-        JobStore::Postgres => (
-            "PostgresLocks.java",
-            include_str!("PostgresLocks.java"),
-            "provider-jdbc-template",
-            POSTGRES_SHUTDOWN_PROPERTIES,
-        ),
+    let (locks, provider, shutdown_properties) = match store {
+        JobStore::Postgres => {
+            let is_needed =
+                |file: &RecipeFile| ["/Locks.java", "/Timeouts.java"].iter().any(|end| file.path.ends_with(end));
+            let mut locks = Vec::from_iter(RecipeVariant::FINALE.files().into_iter().filter(is_needed));
+            locks.push(RecipeFile { role: FileRole::Tables, path: "schema.sql", text: LOCK_TABLE_SQL.to_owned() });
+            (locks, "provider-jdbc-template", POSTGRES_SHUTDOWN_PROPERTIES)
+        }
         JobStore::Redis => {
-            ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", REDIS_SHUTDOWN_PROPERTIES)
+            let text = include_str!("RedisLocks.java").to_owned();
+            let locks = vec![RecipeFile { role: FileRole::Helper, path: "RedisLocks.java", text }];
+            (locks, "provider-redis-spring", REDIS_SHUTDOWN_PROPERTIES)
         }
     };
     let shutdown_properties = shutdown_properties.replace("=30s", &format!("={longest_run}"));
@@ -86,15 +89,10 @@ pub(super) fn files(store: JobStore, settings: &JobSettings) -> Vec<RecipeFile> 
             path: "application.properties",
             text: format!("{THREAD_POOL}\n{shutdown_properties}"),
         },
-        RecipeFile { role: FileRole::Helper, path, text: locks_class.to_owned() },
-        RecipeFile { role: FileRole::Tables, path: "schema.sql", text: LOCK_TABLE_SQL.to_owned() },
-        RecipeFile {
-            role: FileRole::Libraries,
-            path: "pom.xml",
-            text: ["spring", provider].map(maven_dependency).concat(),
-        },
     ];
-    files.retain(|file| store == JobStore::Postgres || file.role != FileRole::Tables);
+    files.extend(locks);
+    let libraries = ["spring", provider].map(maven_dependency).concat();
+    files.push(RecipeFile { role: FileRole::Libraries, path: "pom.xml", text: libraries });
     files
 }
 

@@ -1,14 +1,13 @@
 package com.example.demo;
 
 import jakarta.annotation.PreDestroy;
-import java.sql.SQLException;
-import java.sql.Statement;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.locks.LockSupport;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
@@ -20,9 +19,10 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.scheduling.annotation.EnableScheduling;
 
+/** Turns ShedLock on for all jobs of the service. */
 @Configuration
 @EnableScheduling
-@EnableSchedulerLock(defaultLockAtMostFor = "${settle.lock-at-most}")
+@EnableSchedulerLock(defaultLockAtMostFor = "10m")
 public class Locks {
     // This is no bean, because Spring would then run all @Scheduled methods on its threads.
     private final ScheduledExecutorService renewals = Executors.newScheduledThreadPool(8);
@@ -30,40 +30,36 @@ public class Locks {
     @Bean
     LockProvider lockProvider(JdbcTemplate db) {
         var table = new JdbcTemplateLockProvider(settings(db));
-        return new KeepAliveLockProvider(retrying(table), renewals);
+        return renewing(table); // with KeepAliveLockProvider
     }
 
     private static JdbcTemplateLockProvider.Configuration settings(JdbcTemplate db) {
         return JdbcTemplateLockProvider.Configuration.builder()
-                .withJdbcTemplate(withTimeouts(db)).usingDbTime().build();
+                .withJdbcTemplate(Timeouts.on(db.getDataSource())).usingDbTime().build();
     }
 
-    /** By default, a statement waits for ever for a locked table or a silent server. */
-    static JdbcTemplate withTimeouts(JdbcTemplate db) {
-        return new JdbcTemplate(db.getDataSource()) {
-            @Override
-            protected void applyStatementSettings(Statement statement) throws SQLException {
-                statement.setQueryTimeout(3);
-                statement.getConnection().setNetworkTimeout(Runnable::run, 5000);
-            }
-        };
+    /** Renews each lease while its job runs. KeepAliveLockProvider refuses one below 30 s, so that stays as it is. */
+    private LockProvider renewing(ExtensibleLockProvider table) {
+        var keepAlive = new KeepAliveLockProvider(retrying(table), renewals);
+        return job -> job.getLockAtMostFor().toSeconds() < 30 ? table.lock(job) : keepAlive.lock(job);
     }
 
     /** Without this, the first error silently ends the renewals of a running job. */
     private static ExtensibleLockProvider retrying(ExtensibleLockProvider table) {
-        return job -> table.lock(job).map(lock -> new RetryingLock(job.getName(), lock));
+        return job -> table.lock(job).map(lock -> new RetryingLock(job, lock));
     }
 
-    private record RetryingLock(String name, SimpleLock lock) implements SimpleLock {
+    private record RetryingLock(LockConfiguration job, SimpleLock lock) implements SimpleLock {
         // A renewal comes when half the lease is left, so it is tried each second for that long.
         @Override
         public Optional<SimpleLock> extend(Duration atMost, Duration atLeast) {
             long leaseEnd = System.nanoTime() + atMost.toNanos() / 2;
             while (leaseEnd - System.nanoTime() > 0 && !Thread.currentThread().isInterrupted()) {
                 try {
-                    return lock.extend(atMost, atLeast).map(next -> new RetryingLock(name, next));
+                    // `atLeast` is only what is left, but the table counts from the start, and would unlock early.
+                    return lock.extend(atMost, job.getLockAtLeastFor()).map(next -> new RetryingLock(job, next));
                 } catch (RuntimeException e) {
-                    LoggerFactory.getLogger(Locks.class).warn("{}: the lease was not renewed", name, e);
+                    LoggerFactory.getLogger(Locks.class).warn("{}: the lease was not renewed", job.getName(), e);
                     LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
                 }
             }

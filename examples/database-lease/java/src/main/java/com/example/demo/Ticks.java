@@ -6,12 +6,10 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -24,7 +22,6 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.scheduling.support.CronExpression;
 import org.springframework.stereotype.Component;
 import org.springframework.util.Assert;
 
@@ -44,44 +41,18 @@ public class Ticks implements SmartLifecycle {
     public interface Job {
         Schedule schedule();
 
-        /** Gets the planned time. It fails by an unchecked exception, after which a transaction rolls back. */
-        void run(Instant tick);
+        /**
+         * Gets the planned time, and a key that each retry of the tick gets too. It fails by an unchecked exception,
+         * after which a transaction rolls back.
+         */
+        void run(Instant tick, String key);
     }
 
     /**
      * @param lease how long the other replicas wait for one that has gone silent
      * @param longestRun after this time the job is interrupted, and its lease is left to run out
      */
-    public record Schedule(String name, String cron, String zone, Duration lease, Duration longestRun) {
-        /**
-         * Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local
-         * time moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps
-         * its pace instead.
-         */
-        long next(long after) {
-            var times = CronExpression.parse(cron);
-            boolean everyHour = cron.strip().matches("@hourly|.*\\s\\*(\\s+\\S+){3}");
-            var rules = ZoneId.of(zone).getRules();
-            var from = Instant.ofEpochSecond(after);
-            var local = from.atOffset(rules.getOffset(from)).toLocalDateTime();
-            while (true) {
-                local = Objects.requireNonNull(times.next(local), cron + " has no next tick");
-                if (everyHour) {
-                    long tick = local.toEpochSecond(rules.getOffset(from));
-                    var change = rules.nextTransition(from);
-                    if (change == null || tick < change.toEpochSecond()) return tick;
-                    // The clocks change first, so search again from there.
-                    from = change.getInstant();
-                    local = change.getDateTimeAfter().minusSeconds(1);
-                } else {
-                    var change = rules.getTransition(local);
-                    boolean missing = change != null && change.isGap();
-                    long tick = missing ? change.toEpochSecond() : local.toEpochSecond(rules.getOffset(local));
-                    if (tick > after) return tick;
-                }
-            }
-        }
-    }
+    public record Schedule(String name, String cron, String zone, Duration lease, Duration longestRun) {}
 
     private static final Logger log = LoggerFactory.getLogger(Ticks.class);
 
@@ -96,20 +67,20 @@ public class Ticks implements SmartLifecycle {
             from ticks_leases where name = :name
             """;
     // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
-    // runs both. A tick that has begun is kept.
+    // runs both. A tick that has begun must end first.
     private static final String PLAN = """
             insert into ticks_leases as job (name, schedule, first_tick, next_tick)
             values (:name, :schedule, to_timestamp(:first), to_timestamp(:first))
             on conflict (name) do update
             set schedule = :schedule, seen_at = clock_timestamp(), first_tick = excluded.first_tick,
-              next_tick = case when job.attempts > 0 then job.next_tick else excluded.next_tick end
-            where job.schedule <> :schedule
+              next_tick = excluded.next_tick
+            where job.schedule <> :schedule and job.attempts = 0
               and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
             returning 1
             """;
     // Takes the lease, unless another replica has it or has just finished the tick.
     private static final String TAKE = """
-            update ticks_leases set owner = :owner, attempts = attempts + 1,
+            update ticks_leases set owner = :owner, attempts = attempts + 1, seen_at = greatest(seen_at, next_tick),
               locked_until = clock_timestamp() + make_interval(secs => :lease)
             where name = :name and schedule = :stored and next_tick = to_timestamp(:due)
               and locked_until <= clock_timestamp()
@@ -202,14 +173,16 @@ public class Ticks implements SmartLifecycle {
     private class Runner implements Runnable {
         private final Job job;
         private final Schedule schedule;
+        private final Cron cron;
         private final String name;
         private long started;
 
         Runner(Job job) {
             this.job = job;
             schedule = job.schedule();
+            cron = new Cron(schedule.cron(), schedule.zone());
             name = schedule.name();
-            schedule.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
+            cron.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
             Assert.isTrue(schedule.lease().toSeconds() >= 3, "a lease must be at least 3 s");
         }
 
@@ -241,7 +214,7 @@ public class Ticks implements SmartLifecycle {
             long changed = Math.max(seen, started);
             // The old schedule still owes this tick. Run it when the replicas with that schedule have gone.
             if (due > 0 && due <= changed) return seen < now - 10 && runDue(stored, due, now);
-            long first = schedule.next(changed);
+            long first = cron.next(changed);
             if (!ask(PLAN, Map.of("first", first)).isEmpty()) {
                 log.warn("{}: new schedule, first tick {}", name, Instant.ofEpochSecond(first));
             }
@@ -250,7 +223,8 @@ public class Ticks implements SmartLifecycle {
 
         private boolean runDue(String stored, long due, long now) throws InterruptedException {
             var cronAndZone = stored.split(" (?=\\S+$)");
-            long following = new Schedule(name, cronAndZone[0], cronAndZone[1], null, null).next(due);
+            var owing = new Cron(cronAndZone[0], cronAndZone[1]);
+            long following = owing.next(due);
             var attempt = Map.of("stored", stored, "due", due, "following", following,
                     "owner", UUID.randomUUID().toString(), "lease", schedule.lease().toSeconds());
             if (ask(TAKE, attempt).isEmpty()) return false;
@@ -258,7 +232,7 @@ public class Ticks implements SmartLifecycle {
             if (following <= now) log.warn("{}: tick {} is more than a period late", name, tick);
             String outcome = FINISH;
             try {
-                work(tick, attempt);
+                work(tick, owing.key(name, due), attempt);
             } catch (ExecutionException e) {
                 log.error("{}: tick {} failed", name, tick, e.getCause());
                 outcome = BACK_OFF;
@@ -268,8 +242,9 @@ public class Ticks implements SmartLifecycle {
         }
 
         /** Runs the job, and renews the lease each second. */
-        private void work(Instant tick, Map<String, ?> attempt) throws InterruptedException, ExecutionException {
-            var task = new FutureTask<Void>(() -> job.run(tick), null);
+        private void work(Instant tick, String key, Map<String, ?> attempt)
+                throws InterruptedException, ExecutionException {
+            var task = new FutureTask<Void>(() -> job.run(tick, key), null);
             var worker = new Thread(task, name);
             long began = System.nanoTime();
             worker.start();

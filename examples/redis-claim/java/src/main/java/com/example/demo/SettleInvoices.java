@@ -4,15 +4,21 @@ import java.net.URI;
 import java.net.http.*;
 import java.time.Instant;
 import java.util.concurrent.*;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.stereotype.Component;
 
 @Component
-class SettleInvoices implements Ticks.Job {
+class SettleInvoices implements RedisClaimedTicks.Job {
     private final HttpClient http = httpClient();
+    private final RedisClaimedTicks.Schedule schedule;
+
+    SettleInvoices(@Value("${settle.cron:0 0 2 * * *}") String cron) {
+        schedule = new RedisClaimedTicks.Schedule("settle-invoices", cron, "UTC");
+    }
 
     @Override
-    public Ticks.Schedule schedule() {
-        return new Ticks.Schedule("settle-invoices", "*/10 * * * * *", "UTC");
+    public RedisClaimedTicks.Schedule schedule() {
+        return schedule;
     }
 
     // Your work goes here. Under `aegis app test`, this pays at the lab's bank.

@@ -5,28 +5,34 @@ import java.net.http.*;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.*;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.stereotype.Component;
 
 @Component
-class SettleInvoices implements Ticks.Job {
+class SettleInvoices implements RedisTicks.Job {
     private final HttpClient http = httpClient();
+    private final RedisTicks.Schedule schedule;
+
+    SettleInvoices(@Value("${settle.cron:0 0 2 * * *}") String cron,
+            @Value("${settle.lease-s:60}") long leaseSeconds) {
+        var lease = Duration.ofSeconds(leaseSeconds); // how long a crash delays the tick
+        var longestRun = Duration.ofSeconds(300);
+        schedule = new RedisTicks.Schedule("settle-invoices", cron, "UTC", lease, longestRun);
+    }
 
     @Override
-    public Ticks.Schedule schedule() {
-        var lease = Duration.ofSeconds(12); // how long a crash delays the tick
-        var longestRun = Duration.ofSeconds(300);
-        return new Ticks.Schedule(
-                "settle-invoices", "*/10 * * * * *", "UTC", lease, longestRun);
+    public RedisTicks.Schedule schedule() {
+        return schedule;
     }
 
     // Your work goes here. Under `aegis app test`, this pays at the lab's bank.
     // A tick can run again. Only 2xx means paid: a 409 may be a payment in progress.
     @Override
-    public void run(Instant tick) {
+    public void run(Instant tick, String key) {
         var url = URI.create(System.getenv("AEGIS_JOB_URL") + "/run?slot=" + tick);
         var request = HttpRequest.newBuilder(url)
                 .POST(HttpRequest.BodyPublishers.noBody())
-                .header("Idempotency-Key", "settle-invoices-" + tick.getEpochSecond())
+                .header("Idempotency-Key", key)
                 .build();
         var reply = http.sendAsync(request, HttpResponse.BodyHandlers.discarding());
         try {

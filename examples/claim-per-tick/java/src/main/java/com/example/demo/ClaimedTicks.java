@@ -1,26 +1,26 @@
 package com.example.demo;
 
+import com.zaxxer.hikari.HikariConfig;
+import com.zaxxer.hikari.HikariDataSource;
+import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import javax.sql.DataSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.SmartLifecycle;
-import org.springframework.dao.DataAccessException;
-import org.springframework.data.redis.connection.RedisConnectionFactory;
-import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
-import org.springframework.data.redis.core.StringRedisTemplate;
-import org.springframework.data.redis.core.script.RedisScript;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.scheduling.support.CronExpression;
 import org.springframework.stereotype.Component;
 import org.springframework.util.Assert;
 
@@ -31,14 +31,10 @@ import org.springframework.util.Assert;
  * A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
  * than your slowest run: Kubernetes kills after 30 s by default.
  *
- * Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
- * data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
- *
- * Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
- * until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
+ * If Postgres loses a write, as in a failover to an asynchronous standby, a tick can run again.
  */
 @Component
-public class Ticks implements SmartLifecycle {
+public class ClaimedTicks implements SmartLifecycle {
     /** Each bean of this type is run on a thread of its own, unless its cron expression is "-". */
     public interface Job {
         Schedule schedule();
@@ -47,95 +43,82 @@ public class Ticks implements SmartLifecycle {
         void run(Instant tick);
     }
 
-    public record Schedule(String name, String cron, String zone) {
-        /**
-         * Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local
-         * time moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps
-         * its pace instead.
-         */
-        long next(long after) {
-            var times = CronExpression.parse(cron);
-            boolean everyHour = cron.strip().matches("@hourly|.*\\s\\*(\\s+\\S+){3}");
-            var rules = ZoneId.of(zone).getRules();
-            var from = Instant.ofEpochSecond(after);
-            var local = from.atOffset(rules.getOffset(from)).toLocalDateTime();
-            while (true) {
-                local = Objects.requireNonNull(times.next(local), cron + " has no next tick");
-                if (everyHour) {
-                    long tick = local.toEpochSecond(rules.getOffset(from));
-                    var change = rules.nextTransition(from);
-                    if (change == null || tick < change.toEpochSecond()) return tick;
-                    // The clocks change first, so search again from there.
-                    from = change.getInstant();
-                    local = change.getDateTimeAfter().minusSeconds(1);
-                } else {
-                    var change = rules.getTransition(local);
-                    boolean missing = change != null && change.isGap();
-                    long tick = missing ? change.toEpochSecond() : local.toEpochSecond(rules.getOffset(local));
-                    if (tick > after) return tick;
-                }
-            }
-        }
-    }
+    public record Schedule(String name, String cron, String zone) {}
 
-    private static final Logger log = LoggerFactory.getLogger(Ticks.class);
-    // After an outage only the latest tick runs, and only if it is no older than this. The time is short, because to
-    // a Redis that has lost a claim, a paid tick looks like a missed one.
-    private static final long MAX_DELAY_SECONDS = 60;
+    private static final Logger log = LoggerFactory.getLogger(ClaimedTicks.class);
+    // After an outage only the latest tick runs, and only if it is no older than this.
+    private static final long MAX_DELAY_SECONDS = 3600;
 
-    // Begins each script. A job is one hash, and the arguments are pairs of name and value.
-    private static final String PRELUDE = """
-            local function named(list)
-              local map = {}
-              for i = 1, #list, 2 do map[list[i]] = list[i + 1] end
-              return map
-            end
-            local function set(...) redis.call('HSET', KEYS[1], ...) return {1} end
-            local job = named(redis.call('HGETALL', KEYS[1]))
-            local arg = named(ARGV)
-            local time = redis.call('TIME')
-            local now = time[1] + time[2] / 1e6
-            """;
     // Keeps our schedule in force. Returns the time, when the stored schedule was last used, and the next tick, which
     // is 0 if the store has another schedule or none.
     private static final String POLL = """
-            if job.schedule ~= arg.schedule then return {now, tonumber(job.seen_at or now), 0} end
-            set('seen_at', now)
-            local due = assert(tonumber(job.next_tick), 'next_tick must be in seconds since 1970')
-            return {now, now, due}
+            with ours as (
+              update ticks_claims set seen_at = clock_timestamp()
+              where name = :name and schedule = :schedule returning next_tick)
+            select floor(extract(epoch from now()))::bigint,
+              floor(extract(epoch from coalesce(max(seen_at), now())))::bigint,
+              coalesce((select extract(epoch from next_tick) from ours), 0)::bigint
+            from ticks_claims where name = :name
             """;
     // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
     // runs both.
     private static final String PLAN = """
-            if job.schedule == arg.schedule then return {} end
-            if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
-            return set('schedule', arg.schedule, 'seen_at', now, 'next_tick', arg.first)
+            insert into ticks_claims as job (name, schedule, next_tick)
+            values (:name, :schedule, to_timestamp(:first))
+            on conflict (name) do update
+            set schedule = :schedule, seen_at = clock_timestamp(), next_tick = excluded.next_tick
+            where job.schedule <> :schedule
+              and job.seen_at < least(now() - interval '10 s', excluded.next_tick)
+            returning 1
             """;
     // Only one replica can move the next tick on. If its answer is lost, it asks again and finds itself the owner.
+    // An owner begins with its tick's key, so a day whose hour has moved keeps its owner, and does not run again.
     private static final String CLAIM = """
-            if job.owner == arg.owner then return {1} end
-            if job.schedule ~= arg.schedule or job.next_tick ~= arg.due then return {} end
-            return set('owner', arg.owner, 'seen_at', now, 'next_tick', arg.following)
+            with moved as (
+              update ticks_claims set seen_at = clock_timestamp(),
+                owner = case when starts_with(owner, :key || ' ') then owner else :owner end,
+                next_tick = case when owner = :owner then next_tick else to_timestamp(:following) end
+              where name = :name
+                and (owner = :owner or (schedule = :schedule and next_tick = to_timestamp(:due)))
+              returning owner)
+            select 1 from moved where owner = :owner
             """;
 
     private final List<Runner> runners;
-    private final StringRedisTemplate redis;
+    private final HikariConfig settings = new HikariConfig();
+    private HikariDataSource pool;
+    private JdbcClient db;
     private List<Thread> threads = List.of();
     private volatile CountDownLatch stopping = new CountDownLatch(0);
 
-    Ticks(List<Job> jobs, RedisConnectionFactory connections) {
+    ClaimedTicks(List<Job> jobs, DataSource application) throws SQLException {
         runners = jobs.stream()
                 .filter(job -> !Scheduled.CRON_DISABLED.equals(job.schedule().cron()))
                 .map(Runner::new)
                 .toList();
         long names = runners.stream().map(runner -> runner.name).distinct().count();
         Assert.isTrue(names == runners.size(), "each job needs a name of its own");
-        // A template of its own, which takes no part in the application's transactions.
-        redis = new StringRedisTemplate(connections);
+        // A second pool to the same database, which the application's transactions can neither join nor exhaust.
+        application.unwrap(HikariDataSource.class).copyStateTo(settings);
+        settings.setPoolName("ticks");
+        settings.setAutoCommit(true);
+        settings.setTransactionIsolation(null);
+        settings.setMinimumIdle(1);
+        settings.setMaximumPoolSize(4);
+        settings.setConnectionTimeout(5000);
+        settings.setInitializationFailTimeout(-1);
     }
 
     @Override
     public void start() {
+        pool = new HikariDataSource(settings);
+        db = JdbcClient.create(new JdbcTemplate(pool) {
+            @Override
+            protected void applyStatementSettings(Statement statement) throws SQLException {
+                statement.setQueryTimeout(3);
+                statement.getConnection().setNetworkTimeout(Runnable::run, 5000);
+            }
+        });
         stopping = new CountDownLatch(1);
         threads = runners.stream().map(runner -> new Thread(runner, "ticks-" + runner.name)).toList();
         threads.forEach(Thread::start);
@@ -150,6 +133,7 @@ public class Ticks implements SmartLifecycle {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        pool.close();
     }
 
     @Override
@@ -161,14 +145,16 @@ public class Ticks implements SmartLifecycle {
     private class Runner implements Runnable {
         private final Job job;
         private final Schedule schedule;
+        private final Cron cron;
         private final String name;
         private long started;
 
         Runner(Job job) {
             this.job = job;
             schedule = job.schedule();
+            cron = new Cron(schedule.cron(), schedule.zone());
             name = schedule.name();
-            schedule.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
+            cron.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
         }
 
         @Override
@@ -195,7 +181,7 @@ public class Ticks implements SmartLifecycle {
             long due = state.get(2);
             if (started == 0) started = now;
             if (due == 0) {
-                long first = schedule.next(Math.max(seen, started));
+                long first = cron.next(Math.max(seen, started));
                 if (!ask(PLAN, Map.of("first", first)).isEmpty()) {
                     log.warn("{}: new schedule, first tick {}", name, Instant.ofEpochSecond(first));
                 }
@@ -206,12 +192,14 @@ public class Ticks implements SmartLifecycle {
 
         private boolean runDue(long due, long now) throws InterruptedException {
             long latest = due;
-            long following = schedule.next(Math.max(due, now - MAX_DELAY_SECONDS));
+            long following = cron.next(Math.max(due, now - MAX_DELAY_SECONDS));
             while (following <= now) {
                 latest = following;
-                following = schedule.next(latest);
+                following = cron.next(latest);
             }
-            var attempt = Map.of("due", due, "following", following, "owner", UUID.randomUUID().toString());
+            var key = cron.key(name, latest);
+            var owner = key + " " + UUID.randomUUID();
+            var attempt = Map.of("due", due, "following", following, "key", key, "owner", owner);
             if (!insist(CLAIM, attempt)) return false;
             boolean tooLate = now - latest > MAX_DELAY_SECONDS;
             if (tooLate || latest != due) log.error("{}: missed ticks from {} on", name, Instant.ofEpochSecond(due));
@@ -241,10 +229,10 @@ public class Ticks implements SmartLifecycle {
         }
 
         /** Asks until the store answers, because a claim that timed out may still have been stored. */
-        private boolean insist(String script, Map<String, ?> values) throws InterruptedException {
+        private boolean insist(String statement, Map<String, ?> values) throws InterruptedException {
             for (int tries = 1; ; tries++) {
                 try {
-                    return !ask(script, values).isEmpty();
+                    return !ask(statement, values).isEmpty();
                 } catch (RuntimeException e) {
                     log.warn("{}: the claim has no answer yet", name, e);
                     if (!isRunning() && tries >= 5) throw e;
@@ -253,22 +241,16 @@ public class Ticks implements SmartLifecycle {
             }
         }
 
-        /** Returns the script's answer, which is empty if its condition did not hold. */
-        private List<Long> ask(String script, Map<String, ?> values) {
-            var args = new ArrayList<>(List.of("schedule", schedule.cron() + " " + schedule.zone()));
-            values.forEach((key, value) -> args.addAll(List.of(key, value.toString())));
-            var keys = List.of("ticks:claim:" + name);
-            try {
-                List<?> answer = redis.execute(RedisScript.of(PRELUDE + script, List.class), keys, args.toArray());
-                return answer.stream().map(Long.class::cast).toList();
-            } catch (DataAccessException e) {
-                // After a switchover, an open connection still leads to the former primary.
-                if (e.getMostSpecificCause().toString().contains("READONLY")
-                        && redis.getConnectionFactory() instanceof LettuceConnectionFactory lettuce) {
-                    lettuce.resetConnection();
-                }
-                throw e;
-            }
+        /** Returns the statement's row, which is empty if its condition did not hold. */
+        private List<Long> ask(String statement, Map<String, ?> values) {
+            var params = new HashMap<String, Object>(values);
+            params.put("name", name);
+            params.put("schedule", schedule.cron() + " " + schedule.zone());
+            var answer = new ArrayList<Long>();
+            db.sql(statement).params(params).query(row -> {
+                for (int i = 1; i <= row.getMetaData().getColumnCount(); i++) answer.add(row.getLong(i));
+            });
+            return answer;
         }
     }
 }

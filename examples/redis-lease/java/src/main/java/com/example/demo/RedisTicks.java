@@ -2,11 +2,9 @@ package com.example.demo;
 
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -14,6 +12,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.dao.DataAccessException;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
@@ -21,7 +20,6 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.core.script.RedisScript;
 import org.springframework.scheduling.annotation.Scheduled;
-import org.springframework.scheduling.support.CronExpression;
 import org.springframework.stereotype.Component;
 import org.springframework.util.Assert;
 
@@ -33,58 +31,38 @@ import org.springframework.util.Assert;
  * A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
  * than your slowest run: Kubernetes kills after 30 s by default.
  *
- * Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. If it comes back with older
- * data, from a snapshot or a standby, a tick can run again. If it comes back empty, due ticks are forgotten.
+ * The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
+ * always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
+ * comes back empty, due ticks are forgotten.
  *
  * Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
  * until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
  */
 @Component
-public class Ticks implements SmartLifecycle {
+public class RedisTicks implements SmartLifecycle {
     /** Each bean of this type is run on a thread of its own, unless its cron expression is "-". */
     public interface Job {
         Schedule schedule();
 
-        /** Gets the planned time. It fails by an unchecked exception, after which a transaction rolls back. */
-        void run(Instant tick);
+        /**
+         * Gets the planned time, and a key that each retry of the tick gets too. It fails by an unchecked exception,
+         * after which a transaction rolls back.
+         */
+        void run(Instant tick, String key);
     }
 
     /**
      * @param lease how long the other replicas wait for one that has gone silent
      * @param longestRun after this time the job is interrupted, and its lease is left to run out
      */
-    public record Schedule(String name, String cron, String zone, Duration lease, Duration longestRun) {
-        /**
-         * Returns the first tick after a time, both in seconds since 1970. When the clocks change, a missing local
-         * time moves to the end of the gap, and a repeated one counts the first time. A job with * as its hour keeps
-         * its pace instead.
-         */
-        long next(long after) {
-            var times = CronExpression.parse(cron);
-            boolean everyHour = cron.strip().matches("@hourly|.*\\s\\*(\\s+\\S+){3}");
-            var rules = ZoneId.of(zone).getRules();
-            var from = Instant.ofEpochSecond(after);
-            var local = from.atOffset(rules.getOffset(from)).toLocalDateTime();
-            while (true) {
-                local = Objects.requireNonNull(times.next(local), cron + " has no next tick");
-                if (everyHour) {
-                    long tick = local.toEpochSecond(rules.getOffset(from));
-                    var change = rules.nextTransition(from);
-                    if (change == null || tick < change.toEpochSecond()) return tick;
-                    // The clocks change first, so search again from there.
-                    from = change.getInstant();
-                    local = change.getDateTimeAfter().minusSeconds(1);
-                } else {
-                    var change = rules.getTransition(local);
-                    boolean missing = change != null && change.isGap();
-                    long tick = missing ? change.toEpochSecond() : local.toEpochSecond(rules.getOffset(local));
-                    if (tick > after) return tick;
-                }
-            }
-        }
-    }
+    public record Schedule(String name, String cron, String zone, Duration lease, Duration longestRun) {}
 
-    private static final Logger log = LoggerFactory.getLogger(Ticks.class);
+    private static final Logger log = LoggerFactory.getLogger(RedisTicks.class);
+
+    private static final String MAY_LOSE_DATA =
+            "Redis can lose its data, and paid ticks would then run again. On the live server, "
+            + "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. "
+            + "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.";
 
     // Begins each script. A job is one hash, and the arguments are pairs of name and value.
     private static final String PRELUDE = """
@@ -99,6 +77,12 @@ public class Ticks implements SmartLifecycle {
             local time = redis.call('TIME')
             local now = time[1] + time[2] / 1e6
             """;
+    // Answers if Redis can lose the job's hash. It asks with INFO, because hosted stores often block CONFIG.
+    private static final String CHECK = """
+            local info = redis.call('INFO', 'persistence') .. redis.call('INFO', 'memory')
+            local evicts = info:find('maxmemory_policy:allkeys') and not info:find('maxmemory:0%s')
+            return (evicts or not info:find('aof_enabled:1')) and {1} or {}
+            """;
     // Keeps our schedule in force. Returns the time, when the stored schedule was last used, its next tick and its
     // text. A new job has the tick 0.
     private static final String POLL = """
@@ -108,17 +92,19 @@ public class Ticks implements SmartLifecycle {
             return {now, tonumber(job.seen_at), due, job.schedule}
             """;
     // Stores our schedule. It replaces another only when that has been unused for 10 s, so a rolling deployment never
-    // runs both. A tick that has begun is kept.
+    // runs both. A tick that has begun must end first.
     private static final String PLAN = """
             if job.schedule == arg.schedule then return {} end
             if tonumber(job.seen_at or 0) >= math.min(now - 10, arg.first) then return {} end
-            if tonumber(job.attempts or 0) == 0 then set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0) end
+            if tonumber(job.attempts or 0) > 0 then return {} end
+            set('next_tick', arg.first, 'attempts', 0, 'locked_until', 0)
             return set('schedule', arg.schedule, 'seen_at', now, 'first_tick', arg.first)
             """;
     // Takes the lease, unless another replica has it or has just finished the tick.
     private static final String TAKE = """
             if job.schedule ~= arg.stored or job.next_tick ~= arg.due then return {} end
             if tonumber(job.locked_until) > now then return {} end
+            set('seen_at', math.max(job.seen_at, arg.due))
             return set('owner', arg.owner, 'attempts', job.attempts + 1, 'locked_until', now + arg.lease)
             """;
     // Extends the lease if it is still ours. Answers only if the tick has passed to others: a store that has
@@ -148,10 +134,11 @@ public class Ticks implements SmartLifecycle {
     private List<Thread> threads = List.of();
     private volatile CountDownLatch stopping = new CountDownLatch(0);
 
-    Ticks(List<Job> jobs, RedisConnectionFactory connections) {
+    RedisTicks(List<Job> jobs, RedisConnectionFactory connections,
+            @Value("${ticks.accept-data-loss:false}") boolean acceptsDataLoss) {
         runners = jobs.stream()
                 .filter(job -> !Scheduled.CRON_DISABLED.equals(job.schedule().cron()))
-                .map(Runner::new)
+                .map(job -> new Runner(job, acceptsDataLoss))
                 .toList();
         long names = runners.stream().map(runner -> runner.name).distinct().count();
         Assert.isTrue(names == runners.size(), "each job needs a name of its own");
@@ -161,6 +148,12 @@ public class Ticks implements SmartLifecycle {
 
     @Override
     public void start() {
+        try {
+            runners.forEach(Runner::checkStore);
+        } catch (DataAccessException e) {
+            log.warn("Redis does not answer, so each job checks it before its first poll", e);
+        }
+
         stopping = new CountDownLatch(1);
         threads = runners.stream().map(runner -> new Thread(runner, "ticks-" + runner.name)).toList();
         threads.forEach(Thread::start);
@@ -186,14 +179,18 @@ public class Ticks implements SmartLifecycle {
     private class Runner implements Runnable {
         private final Job job;
         private final Schedule schedule;
+        private final Cron cron;
         private final String name;
+        private boolean isStoreAccepted;
         private long started;
 
-        Runner(Job job) {
+        Runner(Job job, boolean isStoreAccepted) {
             this.job = job;
+            this.isStoreAccepted = isStoreAccepted;
             schedule = job.schedule();
+            cron = new Cron(schedule.cron(), schedule.zone());
             name = schedule.name();
-            schedule.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
+            cron.next(Instant.now().getEpochSecond()); // a bad schedule stops the start
             Assert.isTrue(schedule.lease().toSeconds() >= 3, "a lease must be at least 3 s");
         }
 
@@ -213,8 +210,14 @@ public class Ticks implements SmartLifecycle {
             }
         }
 
+        private void checkStore() {
+            isStoreAccepted = isStoreAccepted || ask(CHECK, Map.of()).isEmpty();
+            Assert.state(isStoreAccepted, MAY_LOSE_DATA);
+        }
+
         /** Returns whether it ran a tick. */
         private boolean poll() throws InterruptedException {
+            checkStore();
             var state = ask(POLL, Map.of());
             long now = (long) state.get(0);
             long seen = (long) state.get(1);
@@ -225,7 +228,7 @@ public class Ticks implements SmartLifecycle {
             long changed = Math.max(seen, started);
             // The old schedule still owes this tick. Run it when the replicas with that schedule have gone.
             if (due > 0 && due <= changed) return seen < now - 10 && runDue(stored, due, now);
-            long first = schedule.next(changed);
+            long first = cron.next(changed);
             if (!ask(PLAN, Map.of("first", first)).isEmpty()) {
                 log.warn("{}: new schedule, first tick {}", name, Instant.ofEpochSecond(first));
             }
@@ -234,7 +237,8 @@ public class Ticks implements SmartLifecycle {
 
         private boolean runDue(String stored, long due, long now) throws InterruptedException {
             var cronAndZone = stored.split(" (?=\\S+$)");
-            long following = new Schedule(name, cronAndZone[0], cronAndZone[1], null, null).next(due);
+            var owing = new Cron(cronAndZone[0], cronAndZone[1]);
+            long following = owing.next(due);
             var attempt = Map.of("stored", stored, "due", due, "following", following,
                     "owner", UUID.randomUUID().toString(), "lease", schedule.lease().toSeconds());
             if (ask(TAKE, attempt).isEmpty()) return false;
@@ -242,7 +246,7 @@ public class Ticks implements SmartLifecycle {
             if (following <= now) log.warn("{}: tick {} is more than a period late", name, tick);
             String outcome = FINISH;
             try {
-                work(tick, attempt);
+                work(tick, owing.key(name, due), attempt);
             } catch (ExecutionException e) {
                 log.error("{}: tick {} failed", name, tick, e.getCause());
                 outcome = BACK_OFF;
@@ -252,8 +256,9 @@ public class Ticks implements SmartLifecycle {
         }
 
         /** Runs the job, and renews the lease each second. */
-        private void work(Instant tick, Map<String, ?> attempt) throws InterruptedException, ExecutionException {
-            var task = new FutureTask<Void>(() -> job.run(tick), null);
+        private void work(Instant tick, String key, Map<String, ?> attempt)
+                throws InterruptedException, ExecutionException {
+            var task = new FutureTask<Void>(() -> job.run(tick, key), null);
             var worker = new Thread(task, name);
             long began = System.nanoTime();
             worker.start();
