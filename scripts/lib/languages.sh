@@ -25,6 +25,7 @@ check_languages() {
     check_adapters "Java" mvn lib lint_java redisson curator spring-jdbc shedlock
     check_adapters "Go" go go.sum lint_go redsync etcd-mutex
     check_applications "Java applications" mvn fetch_jars lint_java spring-scheduled spring-shedlock{,-mariadb} quartz db-scheduler \
+        shedlock-{batch,outbox} \
         shedlock "${RECIPES[@]/%//java}"
     check_applications "Go applications" go fetch_modules lint_go river "${RECIPES[@]/%//go}"
     check_applications "Types of the Node recipes" npm fetch_typings check_node_types "${RECIPES[@]/%//node}"
@@ -93,7 +94,7 @@ check_applications() {
     local title=$1 tool=$2 fetch=$3 lint=$4 copies=$TESTS_FOLDER/applications
     shift 4
     mkdir -p "$copies"
-    cp -r "$ROOT"/gallery/schedulers/* "$ROOT"/examples/*/ "$copies"
+    cp -r "$ROOT"/gallery/{schedulers,loops}/* "$ROOT"/examples/*/ "$copies"
     cp "$copies"/tests/drivers/shedlock/*.java "$copies/shedlock"
     # The other drivers of the recipes' tests are written for these recipes.
     mkdir -p "$copies/database-lease/go/driver"
