@@ -77,6 +77,7 @@ impl Page {
             Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::main(*run)),
             Page::Run(run) => ("/runs", "Run", run_view::main(*run)),
             Page::Lesson(page @ LessonPage::Systems(_)) => ("/systems", page.title(), page.main()),
+            Page::Lesson(page @ LessonPage::Guide(_)) => (crate::lesson::job::PATH, page.title(), page.main()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main()),
             Page::Matrix(page) => {
                 let main = view! { <IslandRoot id="matrix-page"><MatrixView page=*page /></IslandRoot> };

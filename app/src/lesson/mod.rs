@@ -8,6 +8,7 @@
 //! | [`times`] | four runs with the user's own lock times |
 //! | `pages` | the texts, and the pages around the scenes; server only |
 
+mod address_form;
 pub mod finale;
 pub mod job;
 #[cfg(feature = "ssr")]

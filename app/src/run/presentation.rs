@@ -110,12 +110,33 @@ fn ticks_after_last_job(log: &[Event]) -> Vec<TickResult> {
 pub fn timeline_of_run(log: &[Event], run: &RunProjection) -> (String, Timeline) {
     const TICKS: usize = 5;
     let subject = super::heading::RunHeading::of(log, run).subject;
-    let focus = Focus::opening(log, &subject.opening_ticks(run));
+    let is_uneventful = |tick: &TickResult| tick.outcome == Some(TickOutcome::Once) && tick.notes.is_empty();
+    let struck_payment = struck_payment(log).filter(|_| subject.ticks(run).iter().all(is_uneventful));
+    let focus = struck_payment.unwrap_or_else(|| Focus::opening(log, &subject.opening_ticks(run)));
+
     let index = LogIndex::of(log);
     let ticks = film::timeline::TickIndex::of(log, &index);
     let window = ticks.around(focus.job(), ticks.number(&focus, u64::MAX), TICKS);
     let timeline = timeline(&window, log, &index, subject.ticks(run), &subject, None);
     (window.job, timeline.map(|(timeline, _)| timeline).unwrap_or_default())
+}
+
+/// The tick or item after whose payment the first replica was killed. If all went well, no other shows the fault.
+#[cfg(feature = "ssr")]
+fn struck_payment(log: &[Event]) -> Option<Focus> {
+    use domain::application::{Note, Trial};
+
+    let (position, struck) = log.iter().enumerate().find_map(|(position, event)| match &event.kind {
+        Kind::Application { note: Note::Strike { replica, .. } } => Some((position, replica.as_deref()?)),
+        _ => None,
+    })?;
+    let slot = log[..position].iter().rev().find_map(|event| match &event.kind {
+        Kind::EffectSent { slot, .. } if event.replica() == Some(struck) => Some(slot),
+        _ => None,
+    })?;
+    let is_right_after_paying =
+        |event: &Event| matches!(event.kind, Kind::Application { note: Note::Trial { trial: Trial::KillAfterEffect } });
+    log.iter().any(is_right_after_paying).then(|| Focus::Tick(slot.clone()))
 }
 
 /// What the stage shows of a job at the end of the log: all its ticks if the lab runs by hand, and its latest tick if

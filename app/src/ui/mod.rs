@@ -37,8 +37,9 @@ use leptos::prelude::*;
 use keyed::Keyed;
 
 /// The links of the top bar.
-pub(crate) const PAGES: [(&str, &str); 7] = [
+pub(crate) const PAGES: [(&str, &str); 8] = [
     ("/lesson", "Lesson"),
+    ("/lesson/guide", "Your job"),
     ("/diagnose", "Diagnose"),
     ("/lab", "Lab"),
     ("/matrix", "Matrix"),

@@ -181,10 +181,11 @@ pub struct Setup {
     pub handler: Handler,
     /// Whether to renew the lease while the handler works.
     pub renew: bool,
-    /// Whether a lease is renewed after half of its time, as ShedLock does it, instead of after a third. Only the page
-    /// that tries a user's lock times sets this field; a scenario file cannot.
+    /// Whether a lease is renewed as by ShedLock's `KeepAliveLockProvider` with database time: after half of its time
+    /// instead of a third, and with the loss of its minimum. Only the page that tries a user's lock times sets this
+    /// field; a scenario file cannot.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub renews_at_half: bool,
+    pub renews_like_shedlock: bool,
     /// How long to wait for a busy lock. With 0, the replica skips the slot immediately.
     pub acquire_timeout_ms: u64,
     /// How long the lock stays taken even if the job ends sooner, counted from the request that got it.
@@ -254,7 +255,7 @@ impl Default for Setup {
             work_ms: 200,
             handler: Handler::Cooperative,
             renew: false,
-            renews_at_half: false,
+            renews_like_shedlock: false,
             acquire_timeout_ms: 0,
             lock_at_least_ms: 0,
             retry: false,

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
-use app::lesson::pages::guide::nights;
+use app::lesson::pages::guide::{comparison, nights};
 use app::lesson::pages::systems::RecordedApp;
 use course::lesson::advice::recipe::RecipeVariant;
 use domain::application::Trial;
@@ -19,16 +19,21 @@ use sha2::{Digest, Sha256};
 
 /// The source of each application, in a folder with its name.
 pub static APPLICATIONS: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/schedulers");
+/// The ordinary loops that the guide compares with `claim-per-row`. Only the fault that it shows is measured.
+pub static LOOPS: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/loops");
 static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/recorded");
 /// More commands and lines of output than this never fit into the bytes that a recorded run may take.
 const MAX_DETAIL_EVENTS: usize = 1000;
 
-pub static GALLERY_APPS: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
-    ExampleSet::Gallery.recorded_apps(APPLICATIONS.dirs().filter_map(|folder| {
+pub static GALLERY_APPS: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| apps_in(&APPLICATIONS));
+static LOOP_APPS: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| apps_in(&LOOPS));
+
+fn apps_in(folders: &Dir) -> Vec<RecordedApp> {
+    ExampleSet::Gallery.recorded_apps(folders.dirs().filter_map(|folder| {
         let manifest = folder.get_file(folder.path().join(manifest::FILE))?.contents_utf8()?;
         Some((folder.path().to_str()?.to_owned(), Manifest::parse(manifest).ok()?))
     }))
-});
+}
 
 static RECIPES: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
     ExampleSet::Recipes.recorded_apps(RecipeVariant::all().filter(|variant| variant.is_measured()).filter_map(
@@ -82,12 +87,22 @@ impl ExampleSet {
 
 /// An application of the gallery, or a recipe that is measured.
 pub fn find(name: &str) -> Option<&'static RecordedApp> {
-    GALLERY_APPS.iter().chain(RECIPES.iter()).find(|tested| tested.name == name)
+    all().find(|tested| tested.name == name)
+}
+
+fn all() -> impl Iterator<Item = &'static RecordedApp> {
+    GALLERY_APPS.iter().chain(LOOP_APPS.iter()).chain(RECIPES.iter())
+}
+
+/// The faults whose results are recorded for this application.
+pub fn faults_of(name: &str) -> Vec<Trial> {
+    let applies = |trial: &Trial| find(name).is_none_or(|tested| tested.not_applicable(*trial).is_none());
+    if LOOPS.contains(name) { vec![comparison::FAULT] } else { Trial::ALL.into_iter().filter(applies).collect() }
 }
 
 /// The SHA-256 of the paths and texts of a recipe's files.
 pub fn digest(variant: RecipeVariant) -> String {
-    let parts: Vec<String> = variant.files().into_iter().flat_map(|file| [file.path.to_owned(), file.text]).collect();
+    let parts: Vec<String> = variant.files().into_iter().flat_map(|file| [file.path, file.text]).collect();
     hex::encode(Sha256::digest(parts.join("\0")))
 }
 
@@ -154,7 +169,7 @@ mod tests {
     #[test]
     fn each_application_has_a_column_and_each_result_an_application() {
         assert_eq!(systems::grid(&GALLERY_APPS, None).columns.len(), APPLICATIONS.dirs().count());
-        assert!(ExampleSet::Gallery.results().unwrap().keys().all(|name| APPLICATIONS.contains(name)));
+        assert!(ExampleSet::Gallery.results().unwrap().keys().all(|name| find(name).is_some()));
         assert!(ExampleSet::Recipes.results().unwrap().keys().all(|name| find(name).is_some()));
     }
 
@@ -162,7 +177,7 @@ mod tests {
     fn each_recorded_run_proves_its_result_and_all_fit_the_limit() {
         let mut total = 0;
         let mut invented = Vec::new();
-        for RecordedApp { name, results, runs, profile } in GALLERY_APPS.iter().chain(RECIPES.iter()) {
+        for RecordedApp { name, results, runs, profile } in all() {
             for &trial in runs {
                 let bytes = packed_run(name, trial).unwrap();
                 total += bytes.len();
@@ -240,14 +255,16 @@ mod tests {
 
     #[test]
     fn no_recorded_result_is_missing_outdated_or_inconclusive() {
-        for (set, command, all) in
-            [(ExampleSet::Gallery, "gallery", &*GALLERY_APPS), (ExampleSet::Recipes, "recipes", &*RECIPES)]
-        {
+        for (set, command, all) in [
+            (ExampleSet::Gallery, "gallery", &*GALLERY_APPS),
+            (ExampleSet::Gallery, "gallery", &*LOOP_APPS),
+            (ExampleSet::Recipes, "recipes", &*RECIPES),
+        ] {
             let mut open = Vec::new();
             for tested in all {
                 let lacks_run = |trial: Trial| set.max_run_bytes(trial).is_some() && !tested.runs.contains(&trial);
-                let applicable = Trial::ALL.into_iter().filter(|trial| tested.not_applicable(*trial).is_none());
-                let unsettled = applicable
+                let unsettled = faults_of(&tested.name)
+                    .into_iter()
                     .filter(|trial| !tested.results.has_current_result(*trial, &tested.profile) || lacks_run(*trial));
                 open.extend(unsettled.map(|trial| format!("{}/{}", tested.name, trial.name())));
             }

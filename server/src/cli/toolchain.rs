@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use course::lesson::advice::recipe::RecipeLanguage;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Toolchain {
     Python,
@@ -62,14 +64,13 @@ impl Toolchain {
 
     /// The file in which a whole application lists its libraries, and the command that fetches them and compiles it.
     pub(super) fn project_file_and_command(self) -> (&'static str, &'static str) {
-        match self {
-            Toolchain::Python => {
-                ("requirements.txt", "python3 -m pip install --quiet --target lib -r requirements.txt")
-            }
-            Toolchain::Node => ("package.json", "npm install --no-audit --no-fund --ignore-scripts --engine-strict"),
-            Toolchain::Java => ("pom.xml", "mvn --batch-mode --quiet package"),
-            Toolchain::Go => ("go.mod", "go build -mod=mod -buildvcs=false -o app"),
-        }
+        let language = match self {
+            Toolchain::Python => RecipeLanguage::Python,
+            Toolchain::Node => RecipeLanguage::Node,
+            Toolchain::Java => RecipeLanguage::Java,
+            Toolchain::Go => RecipeLanguage::Go,
+        };
+        language.project_file_and_command()
     }
 
     /// Runs one command of the installation of `name`.

@@ -7,15 +7,12 @@
 //! | `GET /lesson/{step}` | the page of a step; `?scene=` selects one of its tabs, and `&route=short` the short route |
 //! | `POST /lesson/{step}` | a form of a step; `run_form` lists the fields |
 //! | `GET /api/lesson/steps/{step}` | the state of a step as JSON |
-//! | `GET /lesson/guide`, `POST /lesson/guide` | the recommendation for the learner's own job |
-//! | `GET /api/lesson/guide` | the state of that page as JSON |
 //! | `GET /api/lesson/progress`, `POST /api/lesson/progress` | export and import of the progress |
 //! | `GET /api/lesson/events` | an event stream that notifies of changes |
 
 use std::collections::BTreeMap;
 
 use app::Page;
-use app::lesson::job::JobPage;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{LessonPage, short_route};
 use app::lesson::scenes::data::LearnerState;
@@ -26,7 +23,6 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
 use course::lesson::LessonStep;
-use course::lesson::advice::JobProfile;
 use course::lesson::learner_test::LearnerTest;
 
 use super::App;
@@ -38,8 +34,8 @@ use super::rate::rate_limited;
 use crate::tutor::{TutorError, learner_test, progress};
 
 /// The rate limit for the lesson's `POST` requests, per learner.
-const REQUESTS_PER_SECOND: u64 = 10;
-const RATE_LIMIT_BURST: u32 = 40;
+pub(super) const REQUESTS_PER_SECOND: u64 = 10;
+pub(super) const RATE_LIMIT_BURST: u32 = 40;
 
 /// The maximum size of an imported progress file, in bytes. The limit is high because the file includes the learner's
 /// homework submissions.
@@ -49,15 +45,12 @@ pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
 pub fn router() -> Router<App> {
     let changes = Router::new()
         .route("/lesson/{step}", post(submit_form))
-        .route("/lesson/guide", post(submit_guide_form))
         .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(MAX_PROGRESS_BYTES)));
     let changes = rate_limited(changes, RATE_LIMIT_BURST, 1000 / REQUESTS_PER_SECOND);
     Router::new()
         .route("/lesson", get(agenda))
         .route("/lesson/glossary", get(async || show(Page::Lesson(LessonPage::Glossary))))
         .route("/lesson/certificate", get(certificate))
-        .route("/lesson/guide", get(guide))
-        .route("/api/lesson/guide", get(guide_data))
         .route("/api/lesson/steps/{step}", get(learner_state))
         .route("/lesson/{step}", get(step))
         .route(PROGRESS_PATH, get(export))
@@ -93,39 +86,6 @@ async fn certificate(State(app): State<App>, learner: Learner) -> Response {
     match certificate_data.await {
         Ok(certificate_data) => show(Page::Lesson(LessonPage::Certificate(Box::new(certificate_data)))),
         Err(error) => problem(error.into()),
-    }
-}
-
-async fn guide(State(app): State<App>, learner: Learner) -> Response {
-    match app.tutor.guide(&learner.0).await {
-        Ok(guide) => show(Page::Lesson(LessonPage::Guide(Box::new(guide)))),
-        Err(error) => problem(error.into()),
-    }
-}
-
-async fn guide_data(State(app): State<App>, learner: Learner) -> Result<Json<JobPage>, ApiError> {
-    Ok(Json(app.tutor.job_page(&learner.0).await?))
-}
-
-async fn submit_guide_form(
-    State(app): State<App>,
-    learner: Learner,
-    headers: HeaderMap,
-    Form(fields): Form<BTreeMap<String, String>>,
-) -> Response {
-    match (store_job(&app, &learner.0, fields).await, wants_json(&headers)) {
-        (Ok(()), true) => guide_data(State(app), learner).await.into_response(),
-        (Ok(()), false) => Redirect::to("/lesson/guide").into_response(),
-        (Err(error), true) => ApiError::from(error).into_response(),
-        (Err(error), false) => problem(error.into()),
-    }
-}
-
-/// Stores the answers about the learner's job.
-async fn store_job(app: &App, learner: &str, fields: BTreeMap<String, String>) -> Result<(), TutorError> {
-    match serde_json::from_value::<JobProfile>(serde_json::json!(fields)) {
-        Ok(job) => app.tutor.describe_job(learner, job).await,
-        Err(error) => Err(TutorError::Bad(format!("The answers cannot be read: {error}. Reload the page."))),
     }
 }
 

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `GET /`, `/own-lock`, `/lab`, `/runs`, `/runs/{id}` | pages, rendered here and hydrated in the browser |
 //! | `GET /runs/compare?run={id}&run={id}` | two runs side by side |
-//! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson`, `finale` and `times` |
+//! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson`, `finale`, `guide` and `times` |
 //! | `POST /api/puzzles/{id}`, `/puzzles/{id}/solution` | the puzzles of lesson and homework, see `puzzle` |
 //! | `GET /diagnose?symptom=S&…` | the next question about a job that went wrong, or its likeliest causes |
 //! | `GET /diagnose/{symptom}` | all causes of `twice`, `never` and `late` |
@@ -39,8 +39,10 @@
 //! | `GET /healthz`, `/metrics` | monitoring |
 
 mod application;
+mod archive;
 mod diagnose;
 mod finale;
+mod guide;
 mod headers;
 pub(crate) mod homework;
 mod lab;
@@ -143,6 +145,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(schedules::router())
         .merge(lesson::router())
         .merge(finale::router())
+        .merge(guide::router())
         .merge(times::router())
         .merge(diagnose::router())
         .merge(puzzle::router())

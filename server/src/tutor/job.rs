@@ -8,10 +8,14 @@ use super::progress::{DECISION_KEY, JOB_KEY};
 use super::service::{Tutor, TutorError};
 use crate::application::recorded;
 
+pub fn job_page(job: &JobProfile) -> JobPage {
+    guide::job_page(job, recorded::find, chrono::Utc::now().timestamp_millis())
+}
+
 impl Tutor {
-    pub async fn guide(&self, learner: &str) -> Result<Guide, TutorError> {
+    pub async fn guide(&self, learner: &str, job: &JobProfile) -> Result<Guide, TutorError> {
         Ok(Guide {
-            job: self.job_page(learner).await?,
+            job: job_page(job),
             decision: self.stored(learner, DECISION_KEY).await?,
             steps: self.lesson_progress(learner).await?.steps(),
         })
@@ -21,13 +25,7 @@ impl Tutor {
         Ok(self.stored(learner, JOB_KEY).await?)
     }
 
-    pub async fn job_page(&self, learner: &str) -> Result<JobPage, TutorError> {
-        let job = self.job(learner).await?;
-        let tested = recorded::find(&job.recommendation().measured_name());
-        Ok(guide::job_page(&job, tested, chrono::Utc::now().timestamp_millis()))
-    }
-
-    pub async fn describe_job(&self, learner: &str, job: JobProfile) -> Result<(), TutorError> {
-        Ok(self.store(learner, JOB_KEY, &job).await?)
+    pub async fn describe_job(&self, learner: &str, job: &JobProfile) -> Result<(), TutorError> {
+        Ok(self.store(learner, JOB_KEY, job).await?)
     }
 }

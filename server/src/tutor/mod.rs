@@ -22,7 +22,7 @@
 mod claim_tests;
 mod costs;
 pub mod finale;
-mod job;
+pub mod job;
 pub mod learner_test;
 mod own_scenario;
 pub(crate) mod playback;

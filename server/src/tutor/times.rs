@@ -1,9 +1,9 @@
 //! Plays the runs of "Try your own lock times". Learners with the same script share a run, and the latest runs stay in
 //! memory. None is stored, because anybody can ask for any number of different ones.
 //!
-//! Each learner waits for one set of runs. Newer values cancel the runs that nobody else waits for.
+//! Each tab of a learner waits for one set of runs. Newer values cancel the runs that nobody else waits for.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +26,8 @@ use crate::live::starts_at_once;
 const MIN_PERMITS: usize = 4;
 /// No more runs may wait or play. That is four for each of 64 learners.
 const MAX_UNFINISHED_RUNS: usize = 256;
+/// A further tab takes the place of the one that has asked least recently.
+const MAX_TABS_PER_LEARNER: usize = 4;
 const MAX_CACHED_RUNS: usize = 256;
 /// How long a request waits for runs to end. The page then asks again.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -53,8 +55,15 @@ struct TimesRuns {
     unfinished: Vec<UnfinishedRun>,
     /// The oldest first.
     ended: VecDeque<(Scenario, TimesRunOutcome)>,
-    /// What each learner waits for.
-    awaited: BTreeMap<String, Vec<Scenario>>,
+    /// What each tab waits for, the oldest request first.
+    awaited: Vec<(Tab, Vec<Scenario>)>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct Tab {
+    learner: String,
+    /// `None` until the page's program has been loaded.
+    id: Option<u64>,
 }
 
 struct UnfinishedRun {
@@ -83,7 +92,7 @@ impl LockTimes {
             WaitFor::Count(count) => count.min(plans.len()),
             WaitFor::All => plans.len(),
         };
-        self.request_runs(learner, &plans, &scenarios, request.wait_for)?;
+        self.request_runs(&Tab { learner: learner.to_owned(), id: request.tab }, &plans, &scenarios, request.wait_for)?;
         let enough_ended = run_ended.wait_for(|()| {
             let runs = self.0.runs.lock();
             scenarios.iter().filter(|scenario| runs.outcome_of(scenario).is_some()).count() >= required_count
@@ -100,7 +109,7 @@ impl LockTimes {
 
     fn request_runs(
         &self,
-        learner: &str,
+        tab: &Tab,
         plans: &[RunPlan],
         scenarios: &[Scenario],
         wait_for: WaitFor,
@@ -110,10 +119,10 @@ impl LockTimes {
         if !matches!(wait_for, WaitFor::Count(_)) {
             runs.ended.retain(|(scenario, outcome)| outcome.is_ok() || !scenarios.contains(scenario));
         }
-        for index in runs.set_awaited(learner, scenarios)? {
+        for index in runs.set_awaited(tab, scenarios)? {
             let cancel = self.0.tutor.0.shutdown.child_token();
             runs.unfinished.push(UnfinishedRun { scenario: scenarios[index].clone(), cancel: cancel.clone() });
-            self.0.tutor.0.tasks.spawn(self.0.clone().play(learner.to_owned(), plans[index].clone(), cancel));
+            self.0.tutor.0.tasks.spawn(self.0.clone().play(tab.learner.clone(), plans[index].clone(), cancel));
         }
         Ok(())
     }
@@ -124,12 +133,23 @@ impl TimesRuns {
         self.ended.iter().find(|(other, _)| other == scenario).map(|(_, outcome)| outcome)
     }
 
-    /// Replaces what the learner waits for. Returns the indices of the scenarios that have to be started.
-    fn set_awaited(&mut self, learner: &str, scenarios: &[Scenario]) -> Result<Vec<usize>, TooManyRuns> {
-        self.awaited.insert(learner.to_owned(), scenarios.to_vec());
+    /// Replaces what the tab waits for. Returns the indices of the scenarios that have to be started.
+    fn set_awaited(&mut self, tab: &Tab, scenarios: &[Scenario]) -> Result<Vec<usize>, TooManyRuns> {
+        // A tab that has been loaded takes over from its first request, which had no id.
+        let is_replaced = |other: &Tab, others_scenarios: &[Scenario]| {
+            other == tab || (other.learner == tab.learner && other.id.is_none() && others_scenarios == scenarios)
+        };
+        self.awaited.retain(|(other, others_scenarios)| !is_replaced(other, others_scenarios));
+
+        let own: Vec<usize> = (0..self.awaited.len()).filter(|at| self.awaited[*at].0.learner == tab.learner).collect();
+        if own.len() >= MAX_TABS_PER_LEARNER {
+            self.awaited.remove(own[0]);
+        }
+        self.awaited.push((tab.clone(), scenarios.to_vec()));
+
         let awaited = &self.awaited;
         let is_unwanted =
-            |run: &mut UnfinishedRun| !awaited.values().any(|scenarios| scenarios.contains(&run.scenario));
+            |run: &mut UnfinishedRun| !awaited.iter().any(|(_, scenarios)| scenarios.contains(&run.scenario));
         self.unfinished.extract_if(.., is_unwanted).for_each(|run| run.cancel.cancel());
         let is_new = |index: &usize| {
             let scenario = &scenarios[*index];
@@ -138,7 +158,7 @@ impl TimesRuns {
         let new_indices: Vec<usize> = (0..scenarios.len()).filter(is_new).collect();
         let is_full = self.unfinished.len() + new_indices.len() > MAX_UNFINISHED_RUNS;
         if is_full || scenarios.iter().all(|scenario| self.outcome_of(scenario).is_some()) {
-            self.awaited.remove(learner);
+            self.awaited.pop();
         }
         if is_full { Err(TooManyRuns) } else { Ok(new_indices) }
     }
@@ -146,7 +166,7 @@ impl TimesRuns {
     fn record_outcome(&mut self, scenario: Scenario, outcome: TimesRunOutcome) {
         self.unfinished.retain(|run| run.scenario != scenario);
         let unfinished = &self.unfinished;
-        self.awaited.retain(|_, scenarios| unfinished.iter().any(|run| scenarios.contains(&run.scenario)));
+        self.awaited.retain(|(_, scenarios)| unfinished.iter().any(|run| scenarios.contains(&run.scenario)));
         self.ended.push_back((scenario, outcome));
         if self.ended.len() > MAX_CACHED_RUNS {
             self.ended.pop_front();
@@ -180,9 +200,9 @@ impl LockTimesState {
             | RunOutcome::NotApplicable(why)
             | RunOutcome::LabFailed(why) => return Err(format!("The run could not be finished: {why}.")),
         }
-        let findings = plan.findings(&finished.verdict).ok_or(TOO_SLOW_MESSAGE)?;
+        let log: Vec<Event> = finished.events.into_iter().map(Arc::unwrap_or_clone).collect();
+        let findings = plan.findings(&log, &finished.verdict).ok_or(TOO_SLOW_MESSAGE)?;
         let draw = move || {
-            let log: Vec<Event> = finished.events.into_iter().map(Arc::unwrap_or_clone).collect();
             let index = film::LogIndex::of(&log);
             let job = &finished.verdict.ticks.first()?.slot.schedule;
             let window = TickIndex::of(&log, &index).around(job, 0, finished.verdict.ticks.len());
@@ -205,12 +225,14 @@ mod tests {
         TimesCase::ALL.map(|case| RunPlan::new(case, times).scenario()).into()
     }
 
-    /// Returns the tokens of the runs that it starts.
+    /// Returns the tokens of the runs that it starts. A learner's further tabs are named like `ann 2`.
     fn request_runs(runs: &mut TimesRuns, learner: &str, minutes: u64) -> Result<Vec<CancellationToken>, TooManyRuns> {
+        let (learner, id) = learner.split_once(' ').unwrap_or((learner, "1"));
+        let tab = Tab { learner: learner.to_owned(), id: id.parse().ok() };
         let scenarios = scenarios(minutes);
         let start =
             |index: usize| UnfinishedRun { scenario: scenarios[index].clone(), cancel: CancellationToken::new() };
-        let started: Vec<UnfinishedRun> = runs.set_awaited(learner, &scenarios)?.into_iter().map(start).collect();
+        let started: Vec<UnfinishedRun> = runs.set_awaited(&tab, &scenarios)?.into_iter().map(start).collect();
         let tokens = started.iter().map(|run| run.cancel.clone()).collect();
         runs.unfinished.extend(started);
         Ok(tokens)
@@ -230,18 +252,31 @@ mod tests {
     }
 
     #[test]
+    fn a_few_tabs_of_one_learner_do_not_cancel_each_other() {
+        let mut runs = TimesRuns::default();
+        let first = request_runs(&mut runs, "ann 1", 1).unwrap();
+        for tab in 2..=MAX_TABS_PER_LEARNER as u64 {
+            request_runs(&mut runs, &format!("ann {tab}"), tab).unwrap();
+        }
+        assert!(!first.iter().any(CancellationToken::is_cancelled));
+
+        request_runs(&mut runs, "ann 9", 9).unwrap();
+        assert!(first.iter().all(CancellationToken::is_cancelled));
+    }
+
+    #[test]
     fn too_many_learners_are_refused_until_runs_end_and_no_state_is_left() {
         let mut runs = TimesRuns::default();
         let crowd = (MAX_UNFINISHED_RUNS / TimesCase::ALL.len()) as u64;
         for learner in 1..=crowd {
             request_runs(&mut runs, &learner.to_string(), learner).unwrap();
         }
-        assert!(request_runs(&mut runs, "one more", crowd + 1).is_err());
-        assert!(request_runs(&mut runs, "one who shares", 1).is_ok());
+        assert!(request_runs(&mut runs, "another", crowd + 1).is_err());
+        assert!(request_runs(&mut runs, "sharer", 1).is_ok());
         for minutes in 1..=crowd + 1 {
             scenarios(minutes).into_iter().for_each(|scenario| runs.record_outcome(scenario, Err(String::new())));
         }
         assert_eq!((runs.unfinished.len(), runs.awaited.len(), runs.ended.len()), (0, 0, MAX_CACHED_RUNS));
-        assert_eq!(request_runs(&mut runs, "one more", 1).unwrap().len(), 4, "the oldest runs have been forgotten");
+        assert_eq!(request_runs(&mut runs, "another", 1).unwrap().len(), 4, "the oldest runs have been forgotten");
     }
 }

@@ -2,28 +2,33 @@
 //! nights. The server renders all that only needs reading (`pages::guide`), which keeps it out of the wasm.
 
 pub mod code;
-
-use std::time::Duration;
+pub mod comparison;
 
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use self::code::RecipeCode;
-use super::scenes::view::controls::submit_on_change;
-use crate::stage::remote::Remote;
+use self::comparison::Comparison;
+use super::address_form::AddressForm;
+use crate::ui::client::http::RequestBody;
 use crate::ui::icons::Icon;
-use crate::ui::memo;
+use crate::ui::{client, memo, reactive};
 
-const PATH: &str = "/lesson/guide";
-/// How long the page waits after the last key in a text field before it submits the form.
-const TYPING_DEBOUNCE: Duration = Duration::from_millis(400);
+pub const PATH: &str = "/lesson/guide";
+pub const PROJECT_PATH: &str = "/lesson/guide/project.zip";
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct JobPage {
-    pub questions_html: String,
+    /// The query of this page's address.
+    pub query: String,
+    /// The questions up to the schedule, and those after its ticks.
+    pub questions_html: [String; 2],
     /// The next ticks, or what is wrong with the schedule.
     pub ticks_html: String,
+    /// What is wrong with the name.
+    pub name_problem_html: String,
     pub advice_html: String,
+    pub comparison: Option<Comparison>,
     pub nights_html: String,
     pub code: RecipeCode,
 }
@@ -31,34 +36,43 @@ pub struct JobPage {
 #[island]
 pub(crate) fn JobView(page: JobPage) -> impl IntoView {
     // The questions are built once, to keep the focus and what is being typed.
-    let questions = page.questions_html.clone();
+    let [first_questions, other_questions] = page.questions_html.clone();
     let page = RwSignal::new(page);
-    let remote = Remote::new(PATH, "/api/lesson/guide");
-    remote.connect(move |new, _| page.set(new), || None);
+    let query = memo(move || page.read().query.clone());
+    Effect::new(move |_| client::replace_address(&format!("{PATH}?{}", query.get())));
+
+    let form = AddressForm::new();
+    let submit = move |event: web_sys::SubmitEvent| {
+        event.prevent_default();
+        let submission = form.submit();
+        client::replace_address(&format!("{PATH}?{}", submission.query()));
+        leptos::task::spawn_local(async move {
+            if let Some(answer) = submission.ask("POST", PATH, RequestBody::Form(submission.fields())).await {
+                page.set(answer);
+            }
+        });
+    };
+
     let html_field = move |html: fn(&JobPage) -> &String| {
         let current = memo(move || html(&page.read()).clone());
         move || current.get()
     };
-    let timer = StoredValue::new(None::<TimeoutHandle>);
-    let submit_debounced = move |event: web_sys::Event| {
-        if let Some(pending_timer) = timer.get_value() {
-            pending_timer.clear();
-        }
-        let is_text_field = event_target::<web_sys::HtmlInputElement>(&event).type_() == "text";
-        let delay = if is_text_field { TYPING_DEBOUNCE } else { Duration::ZERO };
-        timer.set_value(set_timeout_with_handle(move || submit_on_change(event), delay).ok());
-    };
+    let comparison = memo(move || page.read().comparison.clone());
     view! {
-        <form class="own-job" method="post" action=PATH on:input=submit_debounced on:submit=move |event| remote.submit(&event)>
+        <form class="own-job" method="post" action=PATH autocomplete="off" node_ref=form.node
+            on:input=move |event| form.on_input(&event) on:submit=submit>
             <div class="own-questions">
-                <div inner_html=questions></div>
-                <div id="own-ticks" role="status" inner_html=html_field(|page| &page.ticks_html)></div>
+                <div inner_html=first_questions></div>
+                <div id="own-ticks" role="status" data-for="action batch" inner_html=html_field(|page| &page.ticks_html)></div>
+                <div inner_html=other_questions></div>
+                <div id="own-name" role="status" inner_html=html_field(|page| &page.name_problem_html)></div>
                 <p class="acts without-scripts no-print"><button class="btn btn-main">"Show the recommendation"</button></p>
             </div>
             <div class="own-answer">
-                {remote.alert()}
+                {form.notice()}
                 <section class="panel advice" aria-live="polite" inner_html=html_field(|page| &page.advice_html)></section>
-                {code::panel(memo(move || page.read().code.clone()))}
+                {reactive(move || comparison.get().map(comparison::panel))}
+                {code::panel(memo(move || page.read().code.clone()), form)}
                 <div class="own-nights" inner_html=html_field(|page| &page.nights_html)></div>
             </div>
             {what_next()}

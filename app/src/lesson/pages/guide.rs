@@ -4,17 +4,20 @@
 //! |---|---|
 //! | `questions` | the form, and the next ticks |
 //! | `steps` | the numbered steps, and the folded duties |
+//! | [`comparison`] | the two recorded runs that show why rows are claimed |
 //! | `listings` | the code of each step |
 //! | [`nights`] | the recorded results of that code |
 
+pub mod comparison;
 mod listings;
 pub mod nights;
 mod questions;
-mod steps;
+pub(crate) mod steps;
 
-use course::lesson::advice::schedule::{CronSchedule, TickSource};
-use course::lesson::advice::{JobProfile, cron_library};
-use course::lesson::times::{LONGEST_PERIOD_MS, Times};
+use course::lesson::advice::name::JobName;
+use course::lesson::advice::recommendation::Recommendation;
+use course::lesson::advice::{JobProfile, JobWork, cron_library};
+use course::lesson::times::Times;
 use leptos::prelude::*;
 
 use super::decision::WrittenDecision;
@@ -34,38 +37,72 @@ pub struct Guide {
     pub steps: Vec<StepProgress>,
 }
 
-/// The page's data for these answers. `tested` is what was recorded of their recommendation.
-pub fn job_page(job: &JobProfile, tested: Option<&RecordedApp>, now_ms: i64) -> JobPage {
-    let parsed_schedule = CronSchedule::read(&job.cron.0, &job.zone.0);
-    let schedule = parsed_schedule.as_ref().ok();
+/// Finds what is recorded of an application, by its name.
+pub type FindRecorded = fn(&str) -> Option<&'static RecordedApp>;
+
+/// The page's data for these answers.
+pub fn job_page(job: &JobProfile, find: FindRecorded, now_ms: i64) -> JobPage {
+    let tested = job.recommendation().measured_name().and_then(|name| find(&name));
     JobPage {
-        questions_html: static_html(|| questions::form(job)),
-        ticks_html: static_html(|| questions::ticks(job, &parsed_schedule, now_ms)),
-        advice_html: static_html(|| advice(job, schedule, now_ms)),
-        nights_html: tested.map(|tested| static_html(|| nights::panels(job, schedule, tested))).unwrap_or_default(),
-        code: steps::code(job, schedule),
+        query: query(job),
+        questions_html: [questions::first, questions::others].map(|part| static_html(|| part(job))),
+        ticks_html: static_html(|| questions::ticks(job, now_ms)),
+        name_problem_html: static_html(|| questions::name_problem(job)),
+        advice_html: static_html(|| advice(job, now_ms)),
+        comparison: comparison::of(job.recommendation(), find),
+        nights_html: tested.map(|tested| static_html(|| nights::panels(job, tested))).unwrap_or_default(),
+        code: steps::code(job),
     }
 }
 
-fn advice(job: &JobProfile, schedule: Option<&CronSchedule>, now_ms: i64) -> AnyView {
+/// All answers, as the query of an address.
+pub fn query(job: &JobProfile) -> String {
+    let answers = serde_json::json!(job);
+    let pairs = answers.as_object().into_iter().flatten().filter_map(|(name, value)| Some((name, value.as_str()?)));
+    form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
+}
+
+fn advice(job: &JobProfile, now_ms: i64) -> AnyView {
     let recommendation = job.recommendation();
-    let clock_changes = (recommendation.tick_source() == TickSource::Spring)
-        .then(|| daylight_saving_warning(schedule?, now_ms))
-        .flatten();
-    let warnings = missing_schedule_warning(job, schedule).into_iter().chain(clock_changes);
+    let exercises = matches!(job.work, JobWork::Batch | JobWork::Outbox).then(|| {
+        view! {
+            <p class="lede no-print">
+                "To see how a claim works, write its SQL yourself in the exercises "<a href="/homework/claim">"claim"</a>
+                " and "<a href="/homework/rescue">"rescue"</a>"."
+            </p>
+        }
+    });
     view! {
         <p class="dock-k">"Our recommendation for these answers"</p>
         <h2>{recommendation.title()}</h2>
         <p class="lede">{with_code(job.why())}</p>
-        {warnings.map(|text| warning(&text)).collect_view()}
+        {exercises}
+        {warnings(job, now_ms).iter().map(|text| warning(text)).collect_view()}
     }
     .into_any()
 }
 
+fn warnings(job: &JobProfile, now_ms: i64) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if matches!(job.recommendation(), Recommendation::NoLock | Recommendation::NoRecipe) {
+        return warnings;
+    }
+
+    if let Err(error) = JobName::read(&job.name.0) {
+        warnings.push(format!("The code doesn’t have your job’s name yet. {error}"));
+    }
+    if job.has_schedule() {
+        warnings.extend(missing_schedule_warning(job));
+        let changes = job.schedule().map(|schedule| schedule.clock_changes(job.recommendation().tick_source(), now_ms));
+        warnings.extend(changes.ok().filter(|changes| !changes.is_empty()).map(|changes| changes.join(" ")));
+    }
+    warnings
+}
+
 /// Says why the code has no schedule, if it has none.
-fn missing_schedule_warning(job: &JobProfile, schedule: Option<&CronSchedule>) -> Option<String> {
-    let Some(schedule) = schedule else {
-        return Some("The code has no schedule yet, because we can’t read your answer to question 5.".to_owned());
+fn missing_schedule_warning(job: &JobProfile) -> Option<String> {
+    let Ok(schedule) = &job.schedule() else {
+        return Some("The code has no schedule yet, because we can’t read when your job runs.".to_owned());
     };
     let unsupported_feature = cron_library::write(schedule, job.language).err()?;
     Some(format!(
@@ -75,28 +112,14 @@ fn missing_schedule_warning(job: &JobProfile, schedule: Option<&CronSchedule>) -
     ))
 }
 
-fn daylight_saving_warning(schedule: &CronSchedule, now_ms: i64) -> Option<String> {
-    schedule.has_clock_changes(now_ms).then(|| {
-        format!(
-            "The clocks change for daylight saving time in {}. Spring skips a tick that falls into the missing hour, \
-             and fires twice in the repeated one. Neither a lock nor a key prevents that, so keep a daily job out of that hour, or use UTC.",
-            schedule.zone
-        )
-    })
-}
-
 fn warning(text: &str) -> AnyView {
     view! { <p class="own-warning"><Icon name="flag" /><span>{with_code(text)}</span></p> }.into_any()
 }
 
 /// A sentence to follow one about the lock's times.
-fn times_link(times: Option<Times>) -> AnyView {
-    let href = times.map_or(times::PATH.to_owned(), times::compose::address);
-    let ending = match times {
-        Some(Times { period_ms: LONGEST_PERIOD_MS, .. }) => " with a period of a week, the longest that the lab plays.",
-        _ => ".",
-    };
-    view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>{ending}</span> }.into_any()
+fn times_link(times: Times) -> AnyView {
+    let href = times::compose::address(times);
+    view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>"."</span> }.into_any()
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {

@@ -1,5 +1,8 @@
 //! Reads the page's address, and makes the page's data from it and from the runs.
 
+use course::lesson::advice::JobStore;
+use course::lesson::advice::recipe::RecipeFile;
+use course::lesson::advice::recommendation::Recommendation;
 use course::lesson::times::duration::{self, words};
 use course::lesson::times::{
     FieldProblem, Findings, RunPlan, Suggestion, Times, TimesCase, TimesField, TimesForm, code, interval_late_ms,
@@ -8,6 +11,8 @@ use film::timeline::{MarkKind, Timeline};
 
 use super::data::{FieldData, LockCode, TimesFinding, TimesPage, TimesRun, TimesRunResult, TimesRunStatus};
 use super::{PATH, labels};
+use crate::lesson::job::code::RecipeStep;
+use crate::lesson::pages::guide;
 use crate::ui::highlight;
 
 const DAY_MS: u64 = 86_400_000;
@@ -18,8 +23,10 @@ pub struct TimesRequest {
     form: TimesForm,
     times: Result<Times, Vec<FieldProblem>>,
     is_filled_in: bool,
-    /// Whether the page gives the reasons for the lock times.
-    is_suggested: bool,
+    /// If the page gives the reasons for the lock times: the lock that they have replaced, as `at_least,at_most,renew`.
+    replaced_lock: Option<String>,
+    /// Tells a learner's tabs apart.
+    pub tab: Option<u64>,
     pub wait_for: WaitFor,
 }
 
@@ -42,14 +49,18 @@ impl TimesRequest {
         for field in TimesField::ALL {
             parameter(field.name()).inspect(|text| form.set(field, text));
         }
-        form.is_renewed =
-            parameter("renew").is_some_and(|text| !["", "0", "off", "no", "false"].contains(&&*text.to_lowercase()));
+        form.is_renewed = parameter("renew").is_some_and(is_on);
         // The parameter `fill` asks the server to replace values: with suggested lock times, or with how late an
         // interval timer can be.
         let typed_form = form.clone();
         let mut times = form.read();
+        let mut replaced_lock = parameter("suggested").map(str::to_owned);
         match (parameter("fill"), form.read_job(), interval_late(&form)) {
-            (Some("suggestion"), Ok(job), _) => form = Suggestion::for_job(job).times.into(),
+            (Some("suggestion"), Ok(job), _) => {
+                let present = times.as_ref().ok().copied();
+                replaced_lock = Some(present.map_or_else(|| "yes".to_owned(), write_lock));
+                form = Suggestion::new(job, present).times.into();
+            }
             (Some("suggestion"), Err(problems), _) => times = Err(problems),
             (Some("late"), _, Some(late)) => form.set(TimesField::Late, &late),
             _ => {}
@@ -59,7 +70,8 @@ impl TimesRequest {
             times: if is_filled_in { form.read() } else { times },
             form,
             is_filled_in,
-            is_suggested: parameter("fill") == Some("suggestion") || parameter("suggested").is_some(),
+            replaced_lock,
+            tab: parameter("tab").and_then(|text| text.parse().ok()),
             wait_for: parameter("wait_for")
                 .map_or(WaitFor::Nothing, |text| text.parse().map_or(WaitFor::All, WaitFor::Count)),
         }
@@ -73,32 +85,39 @@ impl TimesRequest {
     /// Takes one status for each of the [`TimesRequest::plans`].
     pub fn page(&self, statuses: Vec<TimesRunStatus>) -> TimesPage {
         let times = self.times.as_ref().ok();
-        let suggestion = times.filter(|_| self.is_suggested).map(|times| Suggestion::for_job(*times));
+        let present = self.replaced_lock.as_ref().and_then(|lock| with_lock(self.form.clone(), lock));
+        let suggestion = times.filter(|_| self.replaced_lock.is_some()).map(|times| Suggestion::new(*times, present));
         let suggestion = suggestion.filter(|suggestion| Some(&suggestion.times) == times);
         let run = |(plan, status): (RunPlan, TimesRunStatus)| TimesRun {
             name: plan.case.name().to_owned(),
-            title: plan.case.title(&plan.times),
+            title: plan.title(),
             status,
         };
         let fixed_lease_link = |times: Times| {
             let label = format!("Compare it with the fixed lease of {}.", words(times.at_most_ms));
             (address(times), label)
         };
+        let mut query = query(&self.form);
+        if suggestion.is_some() {
+            query += &format!("&suggested={}", present.map_or_else(|| "yes".to_owned(), write_lock));
+        }
+
         TimesPage {
-            query: query(&self.form) + if suggestion.is_some() { "&suggested=yes" } else { "" },
+            query,
             fields: TimesField::ALL.map(|field| self.field(field)).into(),
             is_renewed: self.form.is_renewed,
             is_filled_in: self.is_filled_in,
             interval_late: interval_late(&self.form),
             fixed: suggestion.as_ref().and_then(|suggestion| suggestion.fixed).map(fixed_lease_link),
             reasons: suggestion.map(|suggestion| suggestion.reasons).unwrap_or_default(),
-            warning: times.and_then(Times::early_release),
+            warning: times.and_then(Times::short_day_warning),
             runs: self.plans().into_iter().zip(statuses).map(run).collect(),
             code: times.map(|times| {
                 let annotation = code::annotation(times);
                 LockCode {
                     annotation_html: highlight::html("java", &annotation),
                     annotation,
+                    renewal: code::renewal_files(times).iter().map(renewal_step).collect(),
                     redis_key: code::redis_key(times),
                 }
             }),
@@ -122,6 +141,28 @@ impl TimesRequest {
             stops: slider_values_ms.into_iter().map(words).collect(),
         }
     }
+}
+
+fn is_on(text: &str) -> bool {
+    !["", "0", "off", "no", "false"].contains(&&*text.to_lowercase())
+}
+
+fn write_lock(times: Times) -> String {
+    let [at_least, at_most] = [times.at_least_ms, times.at_most_ms].map(duration::for_shedlock);
+    format!("{at_least},{at_most},{}", if times.is_renewed { "on" } else { "off" })
+}
+
+/// The form's job, with a lock as [`write_lock`] writes it.
+fn with_lock(mut form: TimesForm, lock: &str) -> Option<Times> {
+    let [at_least, at_most, renew] = Vec::from_iter(lock.split(',')).try_into().ok()?;
+    form.set(TimesField::AtLeast, at_least);
+    form.set(TimesField::AtMost, at_most);
+    form.is_renewed = is_on(renew);
+    form.read().ok()
+}
+
+fn renewal_step(file: &RecipeFile) -> RecipeStep {
+    guide::steps::file_step(Recommendation::ShedLock(JobStore::Postgres), file, None, &[])
 }
 
 fn interval_late(form: &TimesForm) -> Option<String> {

@@ -3,6 +3,8 @@
 use film::timeline::Timeline;
 use serde::{Deserialize, Serialize};
 
+use crate::lesson::job::code::RecipeStep;
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimesPage {
     /// The query of this page's address.
@@ -17,7 +19,7 @@ pub struct TimesPage {
     pub reasons: Vec<String>,
     /// The address of the fixed lease that a suggested renewal replaces, and the words of its link.
     pub fixed: Option<(String, String)>,
-    /// Where ShedLock would not do what the runs show.
+    /// A harm that the runs do not show.
     pub warning: Option<String>,
     /// Empty while a field has a problem.
     pub runs: Vec<TimesRun>,
@@ -80,5 +82,7 @@ pub enum TimesFinding {
 pub struct LockCode {
     pub annotation: String,
     pub annotation_html: String,
+    /// The classes that renew the lease, if it needs that.
+    pub renewal: Vec<RecipeStep>,
     pub redis_key: String,
 }

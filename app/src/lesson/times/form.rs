@@ -14,24 +14,19 @@ const ABOUT_TEXT: &str = "These are real runs of a plain cron job that doesn’t
 const JOB_FIELD_COUNT: usize = 4;
 
 pub(super) fn view(state: TimesState) -> AnyView {
-    let form_ref = NodeRef::<html::Form>::new();
+    let form = state.form;
     let page = state.page.get_untracked();
     let mut job_fields: Vec<AnyView> =
         page.fields.into_iter().enumerate().map(|(index, data)| field(state, index, data)).collect();
     let lock_fields = job_fields.split_off(JOB_FIELD_COUNT);
-    let renewal = NodeRef::<html::Input>::new();
-    on_server_fill(state, move || _ = renewal.get().map(|input| input.set_checked(state.page.read().is_renewed)));
     let submit = move |event: web_sys::SubmitEvent| {
         event.prevent_default();
-        // The page waits for the runs by itself.
-        let fields = http::form_fields(&event).into_iter().filter(|(name, _)| name != "wait_for");
-        let pairs = fields.map(|(name, value)| format!("{name}={}", js_sys::encode_uri_component(&value)));
-        state.load(pairs.collect::<Vec<_>>().join("&"));
+        let fill = http::form_fields(&event).into_iter().find(|(name, _)| name == "fill");
+        state.submit(fill.map(|(_, value)| value));
     };
-    // A slider fires this event only when it is released.
-    let submit_on_change = move |_| _ = form_ref.get_untracked().map(|form| form.request_submit());
     view! {
-        <form id="times-form" class="panel times-form" action=PATH autocomplete="off" node_ref=form_ref on:submit=submit on:change=submit_on_change>
+        <form id="times-form" class="panel times-form" action=PATH autocomplete="off" node_ref=form.node on:submit=submit
+            on:input=move |event| form.on_input(&event)>
             <h1>"Try your own lock times"</h1>
             // Enter presses a form's first button.
             <button hidden>"Run"</button>
@@ -41,7 +36,7 @@ pub(super) fn view(state: TimesState) -> AnyView {
                 <legend>"Your lock"</legend>
                 {lock_fields}
                 <label class="check">
-                    <input type="checkbox" name="renew" checked=page.is_renewed node_ref=renewal />"Renew it while the job runs"
+                    <input type="checkbox" name="renew" checked=page.is_renewed />"Renew it while the job runs"
                 </label>
             </fieldset>
             <p class="acts">
@@ -55,11 +50,6 @@ pub(super) fn view(state: TimesState) -> AnyView {
     .into_any()
 }
 
-/// Runs `update_inputs` whenever the server has filled in values.
-fn on_server_fill(state: TimesState, update_inputs: impl Fn() + 'static) {
-    Effect::watch(move || state.server_fill_count.get(), move |_, _, _| untrack(&update_inputs), false);
-}
-
 fn field(
     state: TimesState,
     index: usize,
@@ -68,7 +58,6 @@ fn field(
     let (input, slider) = (NodeRef::<html::Input>::new(), NodeRef::<html::Input>::new());
     let data = memo(move || state.page.read().fields[index].clone());
     let set_input_text = move |text: &str| _ = input.get_untracked().map(|input| input.set_value(text));
-    on_server_fill(state, move || set_input_text(&data.read().text));
     let nearest_stop = memo(move || data.read().stop);
     Effect::new(move |_| slider.get().map(|slider| slider.set_value(&nearest_stop.get().to_string())));
     let last_stop = stops.len() - 1;
@@ -88,7 +77,8 @@ fn field(
             <input type="text" id=id name=name value=text node_ref=input spellcheck="false" autocapitalize="off"
                 aria-describedby=note_id.clone() aria-invalid=move || problem.read().is_some().to_string() />
             <input type="range" class="with-scripts" min="0" max=last_stop value=stop node_ref=slider
-                aria-labelledby=label_id aria-valuetext=move || slider_value_text.get() on:input=slide />
+                aria-labelledby=label_id aria-valuetext=move || slider_value_text.get() on:input=slide
+                on:change=move |_| state.form.request_submit() />
             <div id=note_id class="times-note">
                 <p class="bad" role="alert">{reactive(move || problem.get().map(|text| with_code(&text)))}</p>
                 {hint.map(|text| view! { <p>{with_code(&text)}</p> })}

@@ -3,6 +3,8 @@
 use course::lesson::times::Findings;
 use film::timeline::{Lane, MarkKind, Timeline};
 
+const PLANNED_TIME: &str = "02:00";
+
 pub(super) fn adapt(timeline: &mut Timeline, findings: Findings) {
     label_first_tick_with_planned_time(timeline);
     label_minimum_expiries(timeline);
@@ -13,10 +15,15 @@ pub(super) fn adapt(timeline: &mut Timeline, findings: Findings) {
 /// A timeline names a tick after the moment at which it fires, and the first one comes late.
 fn label_first_tick_with_planned_time(timeline: &mut Timeline) {
     let time = film::time_of_day(timeline.start_ms());
-    let fired_time = &time[.."hh:mm:ss".len()];
-    let planned_time = &time[.."hh:mm".len()];
-    for words in timeline.marks.iter_mut().flat_map(|mark| &mut mark.words) {
-        *words = words.replace(fired_time, planned_time);
+    let [with_seconds, without_seconds] = ["hh:mm:ss", "hh:mm"].map(|form| &time[..form.len()]);
+    let Some(first_tick) = timeline.marks.first().map(|mark| mark.item) else { return };
+    for mark in &mut timeline.marks {
+        for words in &mut mark.words {
+            *words = words.replace(with_seconds, PLANNED_TIME);
+            if mark.item == first_tick {
+                *words = words.replace(without_seconds, PLANNED_TIME);
+            }
+        }
     }
 }
 

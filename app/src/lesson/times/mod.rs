@@ -21,8 +21,9 @@ mod runs;
 use leptos::prelude::*;
 
 use self::data::{TimesPage, TimesRunStatus};
-use crate::ui::client::http::{self, Notice, RequestBody};
-use crate::ui::{client, reactive};
+use super::address_form::{AddressForm, Submission};
+use crate::ui::client;
+use crate::ui::client::http::RequestBody;
 
 pub const PATH: &str = "/lesson/times";
 
@@ -32,54 +33,57 @@ const DEBOUNCE_MS: i32 = 120;
 #[derive(Clone, Copy)]
 struct TimesState {
     page: RwSignal<TimesPage>,
-    /// Counts the changes. Only the answers to the latest one are shown.
-    change_count: StoredValue<u64>,
-    /// Whether the page still shows the values from before the latest change.
-    is_stale: RwSignal<bool>,
-    /// Counts the answers that have filled in values, which the fields must then take over.
-    server_fill_count: RwSignal<u64>,
-    error: RwSignal<Option<String>>,
+    form: AddressForm,
+    /// Whether a submitted form has no answer yet.
+    is_asking: RwSignal<bool>,
+    /// A random number, by which the server tells this tab from the learner's others.
+    tab: StoredValue<u64>,
 }
 
 impl TimesState {
-    fn load(self, query: String) {
-        self.change_count.update_value(|count| *count += 1);
-        let this_change = self.change_count.get_value();
-        self.is_stale.set(true);
+    /// `fill` names the values that the server is to fill in.
+    fn submit(self, fill: Option<String>) {
+        let submission = self.form.submit();
+        let mut query = submission.query();
+        client::replace_address(&format!("{PATH}?{query}"));
+        query.extend(fill.map(|fill| format!("&fill={fill}")));
+        self.follow(submission, query);
+    }
+
+    /// Shows the answer to this query, and then each run as it ends.
+    fn follow(self, submission: Submission, query: String) {
+        self.is_asking.set(true);
         leptos::task::spawn_local(async move {
             client::sleep(DEBOUNCE_MS).await;
-            let mut query = Some(query);
-            while let Some(current_query) = query.filter(|_| self.change_count.get_value() == this_change) {
-                let answer = http::json("GET", &format!("/api{PATH}?{current_query}"), RequestBody::Empty).await;
-                query = (self.change_count.get_value() == this_change).then(|| self.receive(answer)).flatten();
+            let mut next = Some(query);
+            while let Some(query) = next {
+                let path = format!("/api{PATH}?{query}&tab={}", self.tab.get_value());
+                let Some(page) = submission.ask::<TimesPage>("GET", &path, RequestBody::Empty).await else { return };
+
+                next = page.next_query();
+                if page.is_filled_in {
+                    return self.fill_in(page);
+                }
+                client::replace_address(&format!("{PATH}?{}", page.query));
+                self.is_asking.set(false);
+                self.page.set(page);
             }
         });
     }
 
-    /// Returns the query that waits for the next run, if one is still under way.
-    fn receive(self, answer: Result<TimesPage, Notice>) -> Option<String> {
-        self.is_stale.set(false);
-        let page = match answer {
-            Ok(page) => page,
-            Err(Notice { title, detail }) => {
-                self.error.set(Some(format!("{title}. {detail}")));
-                return None;
+    /// Puts the server's values into the form. The back button undoes that.
+    fn fill_in(self, page: TimesPage) {
+        for input in self.form.inputs() {
+            match page.fields.iter().find(|field| field.name == input.name()) {
+                Some(field) => input.set_value(&field.text),
+                None => input.set_checked(page.is_renewed),
             }
-        };
-        self.error.set(None);
-        let address = format!("{PATH}?{}", page.query);
-        // The back button undoes what the server has filled in.
-        if page.is_filled_in {
-            client::push_address(&address)
-        } else {
-            client::replace_address(&address)
         }
-        let (next, is_filled_in) = (page.next_query(), page.is_filled_in);
+        self.form.mark_shown();
+
+        client::push_address(&format!("{PATH}?{}", page.query));
+        self.follow(self.form.submit(), page.query.clone());
         self.page.set(page);
-        if is_filled_in {
-            self.server_fill_count.update(|count| *count += 1);
-        }
-        next
     }
 }
 
@@ -92,17 +96,20 @@ impl TimesPage {
 
 #[island]
 pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
-    let pending_query = page.next_query();
     let state = TimesState {
         page: RwSignal::new(page),
-        change_count: StoredValue::new(0),
-        is_stale: RwSignal::new(false),
-        server_fill_count: RwSignal::new(0),
-        error: RwSignal::new(None),
+        form: AddressForm::new(),
+        is_asking: RwSignal::new(false),
+        tab: StoredValue::new(0),
     };
     Effect::new(move |_| {
-        client::replace_address(&format!("{PATH}?{}", state.page.read_untracked().query));
-        pending_query.clone().map(|query| state.load(query))
+        state.tab.set_value(js_sys::Math::random().to_bits());
+        let page = state.page.get_untracked();
+        // The form has been submitted already if the learner typed before the page's program was loaded.
+        if !state.is_asking.get_untracked() {
+            client::replace_address(&format!("{PATH}?{}", page.query));
+            page.next_query().inspect(|query| state.follow(state.form.submit(), query.clone()));
+        }
     });
     Effect::new(move |_| {
         window_event_listener_untyped("popstate", move |_| {
@@ -114,16 +121,15 @@ pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
         });
     });
     let is_busy = move || {
-        let is_waiting = state.is_stale.get() || state.page.read().next_query().is_some();
-        (is_waiting && state.error.read().is_none()).to_string()
+        let is_waiting = state.is_asking.get() || state.page.read().next_query().is_some();
+        (is_waiting && !state.form.has_error()).to_string()
     };
-    let alert = move || state.error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> });
     view! {
         <main id="main" class="times-page">
             {form::view(state)}
-            <div class="times-answer" aria-busy=is_busy class:times-stale=move || state.is_stale.get() || state.error.read().is_some()>
-                {reactive(alert)}
-                {runs::view(state.page)}
+            <div class="times-answer" aria-busy=is_busy class:times-stale=move || state.form.is_out_of_date()>
+                {state.form.notice()}
+                {runs::view(state.page, state.form)}
             </div>
         </main>
     }

@@ -4,12 +4,14 @@ use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 
 use super::data::{LockCode, TimesFinding, TimesPage, TimesRun, TimesRunResult, TimesRunStatus};
+use crate::lesson::address_form::AddressForm;
+use crate::lesson::job::code;
 use crate::timeline;
 use crate::ui::copy::copy_button;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive, rebuilt, with_code};
 
-pub(super) fn view(page: RwSignal<TimesPage>) -> AnyView {
+pub(super) fn view(page: RwSignal<TimesPage>, form: AddressForm) -> AnyView {
     let reasons = memo(move || page.with(|page| (page.reasons.clone(), page.fixed.clone())));
     let warning = memo(move || page.read().warning.clone());
     let code = memo(move || page.read().code.clone());
@@ -26,7 +28,9 @@ pub(super) fn view(page: RwSignal<TimesPage>) -> AnyView {
         <div class="panel times-runs">
             {rebuilt(move || page.read().runs.len(), runs)}
         </div>
-        <section id="times-code" class="panel times-code" aria-label="The code">{reactive(move || listing(code.get()))}</section>
+        <section id="times-code" class="panel times-code" aria-label="The code" inert=move || form.is_out_of_date()>
+            {reactive(move || listing(code.get()))}
+        </section>
     }
     .into_any()
 }
@@ -92,18 +96,21 @@ fn chip(finding: TimesFinding) -> AnyView {
 }
 
 fn listing(code: Option<LockCode>) -> AnyView {
-    let Some(LockCode { annotation, annotation_html, redis_key }) = code else {
+    let Some(LockCode { annotation, annotation_html, renewal, redis_key }) = code else {
         return view! { <p>"The code appears once all values are valid."</p> }.into_any();
     };
+    let renewal = (!renewal.is_empty())
+        .then(|| view! { <ol class="recipe">{renewal.into_iter().map(code::step).collect_view()}</ol> });
     view! {
         <header><h2>"These times in your code"</h2>{copy_button("btn", "Copy", "the annotation", annotation)}</header>
         <pre><code inner_html=annotation_html></code></pre>
+        {renewal}
         <p>{with_code(&redis_key)}</p>
         <p>
             "Lock times alone can’t recover a tick after a crash, or prevent every double payment. For that you need a \
              retry and an idempotency key, and "
             <a href="/lesson/guide">"the guide has the code for your job"</a>
-            ". It comes with lock times of its own, so put yours in if you prefer them."
+            "."
         </p>
     }
     .into_any()

@@ -137,6 +137,8 @@ pub struct LeaseSettings {
     pub renew: bool,
     /// The time from one request that was granted to the next renewal.
     pub renew_after_ms: u64,
+    /// Whether a lock that has been renewed is released at once, even if `at_least_ms` is not over.
+    pub renewal_drops_minimum: bool,
     /// Whether each grant needs an epoch (fencing token) from the Postgres sequence.
     pub epochs: bool,
     /// Whether the handler ignores deadlines.
@@ -156,7 +158,8 @@ impl LeaseSettings {
             acquire_timeout_ms: setup.acquire_timeout_ms,
             at_least_ms: setup.lock_at_least_ms,
             renew: setup.renew,
-            renew_after_ms: setup.lease_ms / if setup.renews_at_half { 2 } else { 3 },
+            renew_after_ms: setup.lease_ms / if setup.renews_like_shedlock { 2 } else { 3 },
+            renewal_drops_minimum: setup.renews_like_shedlock,
             epochs: setup.needs_epochs(),
             stubborn: setup.handler.is_stubborn(),
             quorum: 1,

@@ -35,6 +35,9 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                         PendingCall::Scheduled(now.plus(self.retry_delay_ms(attempt, true)))
                     }
                 };
+                if result == ChangeReply::Applied && self.settings.renewal_drops_minimum {
+                    attempt.keep_until = None;
+                }
                 attempt.tries = if result == ChangeReply::Applied { 0 } else { attempt.tries.wrapping_add(1) };
                 self.extend_lease_end(attempt, sent, may_be_renewed);
                 if let Phase::Inside { renewal, .. } = &mut attempt.phase {

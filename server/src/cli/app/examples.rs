@@ -1,4 +1,4 @@
-//! The applications that `aegis app example` writes: the gallery's, from `gallery/schedulers`, and the recipes, from
+//! The applications that `aegis app example` writes: the gallery's, from `gallery/`, and the recipes, from
 //! `examples`. Their libraries are downloaded on demand.
 
 use std::fs;
@@ -8,7 +8,7 @@ use course::lesson::advice::recipe::RecipeVariant;
 use engine::output;
 use include_dir::{Dir, File};
 
-use crate::application::recorded::{self, APPLICATIONS};
+use crate::application::recorded::{self, APPLICATIONS, LOOPS};
 use crate::cli::toolchain::Toolchain;
 
 pub(super) const DEFAULT: &str = "shell";
@@ -28,7 +28,7 @@ pub(super) fn gallery() -> Vec<Example> {
         let files = files_in(folder).into_iter().map(|file| (relative_path(file), file.contents().to_vec()));
         Example { name: folder.path().display().to_string(), files: files.collect(), digest: None }
     };
-    APPLICATIONS.dirs().map(example).collect()
+    APPLICATIONS.dirs().chain(LOOPS.dirs()).map(example).collect()
 }
 
 pub(super) fn recipes() -> Vec<Example> {

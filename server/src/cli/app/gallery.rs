@@ -124,9 +124,8 @@ fn faults_to_test(args: &Args, set: ExampleSet, earlier_results: &Gallery, examp
                 && (!lacks_run(file) || results.faults[&trial].verdict.has(FindingKind::NotApplicable))
         };
         resumed.is_some_and(is_recorded)
-            || recorded::find(name).is_some_and(|tested| tested.not_applicable(trial).is_some())
     };
-    Trial::ALL.into_iter().filter(|trial| !is_done(*trial)).collect()
+    recorded::faults_of(name).into_iter().filter(|trial| !is_done(*trial)).collect()
 }
 
 fn profile_of(example: &Example) -> Option<Profile> {

@@ -1,19 +1,15 @@
 //! Hands out a learner's answers as the files that `aegis grade` reads, and a lock that has passed also as a program.
 
-use std::io::{Cursor, Write};
-
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::IntoResponse;
 use course::homework::your_lock::answer::LockAnswer;
 use course::homework::your_lock::{program, take_home};
 use course::homework::{Exercise, Language, exercise};
-use zip::ZipWriter;
-use zip::result::ZipResult;
-use zip::write::SimpleFileOptions;
 
 use super::{ApiError, App, Learner, find_exercise};
 use crate::control::homework::FinalAnswer;
+use crate::http::archive;
 
 pub(super) async fn download_attempt(
     State(app): State<App>,
@@ -33,15 +29,11 @@ pub(super) async fn download_all(State(app): State<App>, learner: Learner) -> Re
     if answers.is_empty() {
         return Err(ApiError::NotFound("attempt"));
     }
-    let headers = [
-        (header::CONTENT_TYPE, "application/zip"),
-        (header::CONTENT_DISPOSITION, "attachment; filename=\"aegis-homework.zip\""),
-    ];
-    Ok((headers, zip(answers).map_err(ApiError::lab)?))
+    archive::zip("aegis-homework", files(answers))
 }
 
-fn zip(answers: Vec<FinalAnswer>) -> ZipResult<Vec<u8>> {
-    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+fn files(answers: Vec<FinalAnswer>) -> Vec<(String, String)> {
+    let mut files = Vec::new();
     for answer in answers {
         // The answer to `own-lock` only names a program.
         let Some(exercise) = exercise(&answer.exercise).filter(|exercise| exercise.language != Language::Program)
@@ -54,18 +46,13 @@ fn zip(answers: Vec<FinalAnswer>) -> ZipResult<Vec<u8>> {
             && let Ok(lock) = LockAnswer::read(&answer.text)
         {
             for (name, content) in program::files(&lock) {
-                add_to_zip(&mut zip, &format!("{}/{name}", exercise.slug), &content)?;
+                files.push((format!("{}/{name}", exercise.slug), content));
             }
         }
         let (name, content) = answer_file(exercise, answer.text);
-        add_to_zip(&mut zip, &format!("{folder}{name}"), &content)?;
+        files.push((format!("{folder}{name}"), content));
     }
-    Ok(zip.finish()?.into_inner())
-}
-
-fn add_to_zip(zip: &mut ZipWriter<Cursor<Vec<u8>>>, path: &str, content: &str) -> ZipResult<()> {
-    zip.start_file(format!("aegis-homework/{path}"), SimpleFileOptions::default())?;
-    Ok(zip.write_all(content.as_bytes())?)
+    files
 }
 
 /// The name and the content of the file for an answer.

@@ -77,8 +77,7 @@ mod tests {
                 (WorstFailure::Twice, KeySupport::No),
                 (WorstFailure::Miss, KeySupport::No),
             ] {
-                let html =
-                    html(&JobProfile { worst_failure, key, language, ..JobProfile::default() }.files(None)[0], &[]);
+                let html = html(&JobProfile { worst_failure, key, language, ..JobProfile::default() }.files()[0], &[]);
                 let parts = html.split("<details>").filter_map(|part| part.split("</details>").last());
                 let open: String = parts.collect();
                 assert!(open.contains("Your work goes here") && open.contains("settle-invoices"), "{open}");

@@ -4,13 +4,12 @@
 
 use std::cmp::Reverse;
 
-use course::lesson::advice::recipe::Recipe;
+use course::lesson::advice::recipe::{KeySupport, Recipe};
 use course::lesson::advice::recommendation::Recommendation;
-use course::lesson::advice::schedule::CronSchedule;
 use course::lesson::advice::{JobProfile, JobStore, RunLength};
 use domain::application::{Strike, Trial};
 use domain::incident::Incident;
-use domain::outcome::{Summary, TickNote};
+use domain::outcome::{Summary, TickNote, TickOutcome};
 use leptos::prelude::*;
 use scheduler_rules::verdict::{AppVerdict, FindingKind, StrikeResult};
 
@@ -48,7 +47,10 @@ impl NightRow {
     fn of(recorded_app: &RecordedApp, trial: Trial) -> NightRow {
         let result = recorded_app.results.get(trial).and_then(|recorded| {
             let verdict = if is_night(trial) { recorded.verdict.nightly() } else { recorded.verdict };
-            let summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
+            let mut summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
+            if verdict.has(FindingKind::Overlap) {
+                summary.outcome = summary.outcome.max(TickOutcome::Overlap);
+            }
             // The finale has no strikes, so their count is left to the run's page.
             let notes =
                 AppVerdict { outcome: Some(summary.clone()), strikes: Vec::new(), delay_ms: None, ..verdict }.details();
@@ -64,7 +66,9 @@ impl NightRow {
     fn narrowed_to(self, strike_result: &StrikeResult) -> NightRow {
         let notes =
             strike_result.kinds.contains(&FindingKind::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
-        let summary = Summary::single(strike_result.nightly_outcome(), notes);
+        let overlap = strike_result.kinds.contains(&FindingKind::Overlap).then_some(TickOutcome::Overlap);
+        let outcome = strike_result.nightly_outcome().max(overlap.unwrap_or(TickOutcome::Once));
+        let summary = Summary::single(outcome, notes);
         NightRow { result: Some((summary.clone(), summary.details())), ..self }
     }
 
@@ -112,6 +116,14 @@ fn rows(job: &JobProfile, recorded_app: &RecordedApp) -> (Vec<NightRow>, Vec<Nig
     let mut nights = Vec::new();
     let mut others = Vec::new();
     for (night, trial, detail) in NIGHTS {
+        if recorded_app.not_applicable(trial).is_some() {
+            continue;
+        }
+        if recorded_app.profile.is_poller {
+            nights.push(NightRow::of(recorded_app, trial));
+            continue;
+        }
+
         let title = match trial {
             // The finale's long job outlasts its lease, but the test's outlasts its period.
             Trial::LongJob => "Job longer than its period",
@@ -168,7 +180,7 @@ fn outage_detail(job: &JobProfile) -> &'static str {
 /// Why the recorded result of a fault says nothing about this job.
 fn why_not_measured(job: &JobProfile, trial: Trial) -> Option<&'static str> {
     match trial {
-        Trial::RollingRestart if job.length != RunLength::Seconds => {
+        Trial::RollingRestart if job.run_length() != RunLength::Seconds => {
             Some("A job as long as yours may outlast the grace period, and is then killed as in a crash")
         }
         Trial::Cut | Trial::StoreRestart | Trial::StoreEmptied | Trial::Failover | Trial::ConnectionReset
@@ -181,7 +193,7 @@ fn why_not_measured(job: &JobProfile, trial: Trial) -> Option<&'static str> {
 }
 
 fn method_note(job: &JobProfile, recorded_app: &RecordedApp) -> String {
-    let limit = match job.length {
+    let limit = match job.run_length() {
         RunLength::Seconds => "",
         RunLength::Minutes => " We haven’t measured a job that takes minutes.",
         RunLength::Hour => " We haven’t measured a job that takes an hour.",
@@ -192,6 +204,9 @@ fn method_note(job: &JobProfile, recorded_app: &RecordedApp) -> String {
         ""
     };
     let code = job.recommendation().measured_code();
+    if recorded_app.profile.is_poller {
+        return format!("We ran {code}, and kept adding rows during each fault.{age}");
+    }
     format!("We ran {code}. The job was short, and ran every {} seconds.{limit}{age}", recorded_app.profile.period_s)
 }
 
@@ -205,18 +220,21 @@ fn other_faults_summary(rows: &[NightRow]) -> String {
     }
 }
 
-pub(super) fn panels(job: &JobProfile, schedule: Option<&CronSchedule>, recorded_app: &RecordedApp) -> AnyView {
+pub(super) fn panels(job: &JobProfile, recorded_app: &RecordedApp) -> AnyView {
     let (nights, others) = rows(job, recorded_app);
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
     let skipped_note = results
         .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
         .then_some(" A tick is skipped if it comes while the job is still blocked.");
-    let has_lock_times = !matches!(job.recommendation().recipe(), Some(Recipe::Claim(_)));
+    let doubtful_note = matches!(job.recommendation().recipe(), Some(Recipe::Rows(_, KeySupport::No)))
+        .then_some(" A row that is never paid here is not forgotten: it is doubtful, and waits for you to settle it.");
+    let has_lock_times = !matches!(job.recommendation().recipe(), Some(Recipe::Claim(_) | Recipe::Rows(..)));
+    let heading = if nights.len() == NIGHTS.len() { "Six nights, as in the finale" } else { "The nights that apply" };
     let list = |rows: Vec<NightRow>| view! { <ul>{rows.into_iter().map(NightRow::view).collect_view()}</ul> };
     view! {
         <section class="panel">
-            <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
-            <p>{method_note(job, recorded_app)}{has_lock_times.then(|| times_link(job.lock_times(schedule)))}{skipped_note}</p>
+            <header><h2>{heading}</h2><small class="no-print">"Click one to watch it."</small></header>
+            <p>{method_note(job, recorded_app)}{has_lock_times.then(|| times_link(job.lock_times()))}{skipped_note}{doubtful_note}</p>
             {list(nights)}
             <p class="no-print">
                 "A whole recording can end worse than its night here. It also counts the ticks that were held up behind the \

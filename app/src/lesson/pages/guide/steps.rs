@@ -1,15 +1,17 @@
 //! The recommendation as numbered steps, each with the file to copy, and the folded duties that follow them.
 
 use course::lesson::advice::precautions::Precaution;
-use course::lesson::advice::recipe::{FileRole, KEY_HEADER, Recipe, RecipeFile, RecipeLanguage, RecipeVariant};
+use course::lesson::advice::recipe::{
+    FileRole, KEY_HEADER, Recipe, RecipeFile, RecipeLanguage, RecipeVariant, RowSource,
+};
 use course::lesson::advice::recommendation::Recommendation;
-use course::lesson::advice::schedule::CronSchedule;
 use course::lesson::advice::{JobProfile, JobStore};
 use course::lesson::times::Times;
 use leptos::prelude::*;
 
-use super::{listings, times_link};
+use super::{listings, query, times_link};
 use crate::diagnose::NOT_IN_EFFECT;
+use crate::lesson::job::PROJECT_PATH;
 use crate::lesson::job::code::{RecipeCode, RecipeStep};
 use crate::lesson::scenes::data::{Choice, RadioGroup};
 use crate::ui::{static_html, with_code};
@@ -18,7 +20,7 @@ use crate::ui::{static_html, with_code};
 const FILE_ORDER: [FileRole; 6] =
     [FileRole::Libraries, FileRole::Tables, FileRole::Helper, FileRole::Properties, FileRole::Job, FileRole::JobClass];
 
-pub(super) fn code(job: &JobProfile, schedule: Option<&CronSchedule>) -> RecipeCode {
+pub(super) fn code(job: &JobProfile) -> RecipeCode {
     let tab = |language: RecipeLanguage| Choice {
         value: language.name(),
         html: language.title().into(),
@@ -27,31 +29,33 @@ pub(super) fn code(job: &JobProfile, schedule: Option<&CronSchedule>) -> RecipeC
     };
     let choices = RecipeLanguage::ALL.map(tab).into();
     let languages = RadioGroup { field: "language".into(), choices, chosen: job.language.name() };
-    let zone = schedule.map(|schedule| format!("\"{}\"", schedule.zone));
-    let highlighted_snippets: Vec<&str> = [KEY_HEADER, "@SchedulerLock", "cron=", "settle.zone=", "cron:", "Cron:"]
+
+    let zone = job.schedule().ok().map(|schedule| format!("\"{}\"", schedule.zone));
+    let highlighted_snippets: Vec<&str> = [KEY_HEADER, "@SchedulerLock", "cron=", ".zone=", "cron:", "Cron:"]
         .into_iter()
         .chain(zone.as_deref())
         .collect();
-    let (files, times) = (job.files(schedule), job.lock_times(schedule));
-    let ordered: Vec<&RecipeFile> =
-        FILE_ORDER.iter().flat_map(|role| files.iter().filter(|file| file.role == *role)).collect();
-    let step_number = |file| 1 + ordered.iter().take_while(|other| **other != file).count();
-    let mut others: Vec<RecipeStep> = files
-        .iter()
-        .map(|file| file_step(step_number(file), job.recommendation(), times, file, &highlighted_snippets))
-        .collect();
-    others.push(test_step(files.len() + 1, job.recommendation()));
-    RecipeCode { languages, job: others.remove(0), notes_html: static_html(|| duties(job)), others }
+    let (files, times) = (job.files(), job.lock_times());
+    let ordered = FILE_ORDER.iter().flat_map(|role| files.iter().filter(|file| file.role == *role));
+    let mut steps: Vec<RecipeStep> =
+        ordered.map(|file| file_step(job.recommendation(), file, Some(times), &highlighted_snippets)).collect();
+
+    let name = job.project_name();
+    let download = name.is_some().then(|| format!("{PROJECT_PATH}?{}", query(job)));
+    if let Some((name, download)) = name.zip(download.clone()) {
+        steps.extend([start_step(job), test_step(job, &name, download)]);
+    }
+    RecipeCode { languages, steps, download, notes_html: static_html(|| duties(job)) }
 }
 
-fn file_step(
-    number: usize,
+/// The step that holds the lock's times links to the page that tries them.
+pub(crate) fn file_step(
     recommendation: Recommendation,
-    times: Option<Times>,
     file: &RecipeFile,
+    times: Option<Times>,
     highlighted_snippets: &[&str],
 ) -> RecipeStep {
-    let name = file.path.trim_start_matches("src/main/java/com/example/demo/");
+    let name = file.name();
     let title = match file.role {
         FileRole::Libraries => format!("Add the libraries to your {name}"),
         FileRole::Tables => format!("Run {name} once in your database"),
@@ -62,25 +66,30 @@ fn file_step(
     };
     let has_times = matches!(
         (file.role, recommendation.recipe()),
-        (FileRole::Properties, Some(Recipe::Finale)) | (FileRole::Job, None | Some(Recipe::Lease(..)))
+        (FileRole::Properties, None | Some(Recipe::Finale)) | (FileRole::Job, Some(Recipe::Lease(..)))
     );
     let help = || {
-        view! { {with_code(help(recommendation, file.role, name))}{has_times.then(|| times_link(times))} }.into_any()
+        view! { {with_code(help(recommendation, file.role, name))}{times.filter(|_| has_times).map(times_link)} }
+            .into_any()
     };
     RecipeStep {
-        number,
         title,
         help_html: static_html(help),
         html: listings::html(file, highlighted_snippets),
         text: file.text.clone(),
+        is_job: file.role == FileRole::Job,
     }
 }
 
 fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static str {
     match (role, recommendation.recipe()) {
         (FileRole::Libraries, _) => "Skip any that you already have.",
-        (FileRole::Tables, None) => "ShedLock keeps one row for each lock in this table.",
+        (FileRole::Tables, None) => {
+            "ShedLock needs the first table. The second is for other jobs that have a done mark."
+        }
+        (FileRole::Tables, _) if name == "rows.sql" => "This table has one row for each item, of all your jobs.",
         (FileRole::Tables, Some(Recipe::Finale)) => "One table holds the lock, and the other the done mark.",
+        (FileRole::Tables, Some(Recipe::Rows(..))) => "This records which ticks have written their rows.",
         (FileRole::Tables, Some(_)) => "The helper keeps one row for each job in this table.",
         (FileRole::Helper, None) if recommendation == Recommendation::ShedLock(JobStore::Redis) => {
             "It turns ShedLock on, and adds a scheduler that lets a running job finish during a deployment."
@@ -94,19 +103,27 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
         (FileRole::Helper, _) if name == "DoneMark.java" => {
             "It reads the done mark, and tells the job which ticks are still to be paid."
         }
-        (FileRole::Helper, None | Some(Recipe::Finale)) => {
+        (FileRole::Helper, _) if name.to_lowercase().starts_with("rows") => {
+            "It claims one row, calls your job with it, and records the outcome."
+        }
+        (FileRole::Helper, _) if name == "Locks.java" => {
             "It turns ShedLock on, with the database’s clock, and renews each lease of 30 seconds or more. It replaces \
              your own `LockProvider`."
         }
-        (FileRole::Helper, Some(_)) => "This helper is both the timer and the lock, so remove your existing ones.",
-        (FileRole::Properties, None) => {
-            "These settings give each job a thread, and say how long a deployment waits for it."
+        (FileRole::Helper, _) => "This helper is both the timer and the lock, so remove your existing ones.",
+        (FileRole::Properties, _) => {
+            "These settings hold your schedule and the lock’s times. Those that begin with `spring.` count for all your \
+             jobs, so keep only the greatest value of each."
         }
-        (FileRole::Properties, Some(_)) => {
-            "These settings hold your schedule, the lock times, and how long a deployment waits."
+        (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Batch, _))) => {
+            "Put your own query in place of the one on `merchants`, and your call in place of the one to the lab’s bank."
+        }
+        (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Outbox, _))) => {
+            "Call its function that adds a row wherever you now write to your outbox. Put your call in place of the one to \
+             the lab’s bank."
         }
         (FileRole::Job | FileRole::Scaffolding, None) => {
-            "If you already have the job, add just `@SchedulerLock` and the first line of the method."
+            "If you already have the job, add just the two annotations and the first line of the method."
         }
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Finale)) => {
             "Your work goes into `sumInvoices`. This is “Fix the job” with all five switches on, except that every run \
@@ -122,17 +139,42 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
     }
 }
 
-fn test_step(number: usize, recommendation: Recommendation) -> RecipeStep {
-    let text = format!("aegis app example {} my-job\naegis app test my-job\n", recommendation.name());
-    let help = "This writes our version into a folder, and runs it under real faults. In a checkout, the command is \
-                `scripts/aegis`.";
-    RecipeStep {
-        number,
-        title: "Repeat our test".to_owned(),
-        help_html: static_html(|| with_code(help)),
-        html: listings::lines("sh", &text, &[]).concat(),
-        text,
-    }
+fn start_step(job: &JobProfile) -> RecipeStep {
+    let (variable, address) = match (job.store, job.language) {
+        (JobStore::Redis, _) => ("REDIS_URL", "redis://localhost:6379"),
+        (_, RecipeLanguage::Java) => ("JDBC_DATABASE_URL", "jdbc:postgresql://localhost/app?user=app&password=secret"),
+        _ => ("DATABASE_URL", "postgres://app:secret@localhost/app"),
+    };
+    let (command, in_service) = match job.language {
+        RecipeLanguage::Java => ("java -jar target/app.jar", "Spring starts the job, and uses the connections it has"),
+        RecipeLanguage::Python => ("PYTHONPATH=lib python3 job.py", "do what `main` does, on a thread of its own"),
+        RecipeLanguage::Node if job.has_schedule() => ("node job.mjs", "start it as the end of `job.mjs` does"),
+        RecipeLanguage::Node => ("node main.mjs", "call `runWorkers` with `worker`, as the download’s `main.mjs` does"),
+        RecipeLanguage::Go => ("./app", "do what `main` does, in a goroutine of its own"),
+    };
+    let help = format!(
+        "In your own service, {in_service}. The download also runs by itself, with these commands and your own address. \
+         Replace the call to the lab’s bank first, because `AEGIS_JOB_URL` is set only in a test."
+    );
+    let (_, build) = job.language.project_file_and_command();
+    let commands = format!("{build}\nexport {variable}='{address}'\n{command}\n");
+    command_step("Connect and start it", static_html(|| with_code(&help)), commands)
+}
+
+fn test_step(job: &JobProfile, name: &str, download: String) -> RecipeStep {
+    let help = " has all these files, and an `aegis.toml` that scales your times down. The test needs no database of \
+                yours, and takes a few minutes. To test again after you have put your work in, keep the call to the lab’s \
+                bank whenever `AEGIS_JOB_URL` is set. In a checkout, `aegis` is the full path of `scripts/aegis`.";
+    let help_html =
+        static_html(|| view! { <a href=download download="">"The download"</a>{with_code(help)} }.into_any());
+    let (_, build) = job.language.project_file_and_command();
+    let commands = format!("unzip {name}.zip && cd {name}\n{build}\naegis app test .\n");
+    command_step("Test your project under real faults", help_html, commands)
+}
+
+fn command_step(title: &str, help_html: String, text: String) -> RecipeStep {
+    let html = listings::lines("sh", &text, &[]).concat();
+    RecipeStep { title: title.to_owned(), help_html, html, text, is_job: false }
 }
 
 fn duties(job: &JobProfile) -> AnyView {
@@ -145,6 +187,10 @@ fn duties(job: &JobProfile) -> AnyView {
             view! { "Then go through "<a href=NOT_IN_EFFECT>"the ways in which the lock can have no effect"</a>"." }
                 .into_any()
         }
+        Recommendation::Recipe(RecipeVariant { recipe: Recipe::Rows(..), .. }) => with_code(
+            "`examples/README.md` has the statements that settle a row, delete old ones, and pay out a balance.",
+        ),
+        Recommendation::NoLock | Recommendation::NoRecipe => return ().into_any(),
         Recommendation::Recipe(_) => {
             with_code("`examples/README.md` says how to skip a tick, run one now, and test your own copy.")
         }
@@ -155,62 +201,56 @@ fn duties(job: &JobProfile) -> AnyView {
 
 #[cfg(test)]
 mod tests {
-    use course::lesson::advice::WorstFailure;
+    use serde_json::json;
 
     use super::*;
     use crate::lesson::times;
 
+    fn steps(answers: serde_json::Value) -> Vec<RecipeStep> {
+        code(&serde_json::from_value(answers).unwrap()).steps
+    }
+
     #[test]
-    fn the_steps_lead_from_the_libraries_to_the_job_and_its_test() {
-        let RecipeCode { job, others, .. } = code(&JobProfile::default(), None);
-        let mut steps: Vec<RecipeStep> = others.into_iter().chain([job]).collect();
-        steps.sort_by_key(|step| step.number);
-        let names = [
-            "pom.xml",
-            "schema.sql",
-            "DoneMark",
-            "Locks",
-            "Cron",
-            "Timeouts",
-            "properties",
-            "SettleInvoices",
-            "Bank",
-            "test",
-        ];
-        assert_eq!(steps.len(), names.len());
-        for ((number, step), name) in (1..).zip(steps).zip(names) {
-            assert!(step.number == number && step.title.contains(name), "{number}: {}", step.title);
+    fn the_steps_lead_from_the_libraries_to_the_job_its_start_and_its_test() {
+        let steps = steps(json!({ "name": "export ledger" }));
+        let names =
+            "pom.xml schema.sql DoneMark Locks Cron Timeouts properties ExportLedgerJob ExportLedgerBank start Test";
+        assert_eq!(steps.len(), names.split(' ').count());
+        for (step, name) in steps.iter().zip(names.split(' ')) {
+            assert!(step.title.contains(name), "{name}: {}", step.title);
+        }
+        assert!(steps[10].text.starts_with("unzip export-ledger.zip"));
+    }
+
+    #[test]
+    fn the_start_sets_the_variable_that_the_project_reads_and_runs_what_the_test_runs() {
+        for (work, store) in
+            [("action", "postgres"), ("action", "redis"), ("batch", "postgres"), ("outbox", "postgres")]
+        {
+            for language in RecipeLanguage::ALL {
+                let job =
+                    serde_json::from_value(json!({ "work": work, "store": store, "language": language })).unwrap();
+                let project: String = JobProfile::project(&job).into_iter().map(|file| file.text).collect();
+                let start = start_step(&job).text;
+                let variable = start.split("export ").nth(1).unwrap().split('=').next().unwrap();
+                let program = start.split_whitespace().last().unwrap();
+                assert!(project.contains(variable) && project.contains(program), "{job:?}: {start}");
+            }
         }
     }
 
     #[test]
-    fn the_step_that_holds_the_locks_times_links_to_their_page() {
-        for (job, time) in [
-            (JobProfile::default(), "settle.lock-at-most=10m"),
-            (JobProfile { worst_failure: WorstFailure::Neither, ..JobProfile::default() }, "lockAtMostFor = \"30m\""),
-            (JobProfile { language: RecipeLanguage::Python, ..JobProfile::default() }, "lease=timedelta"),
+    fn the_step_that_holds_the_locks_times_links_to_their_page_with_the_learners_period() {
+        for (answers, time) in [
+            (json!({ "cron": "0 */15 * * * *" }), "lock-at-most=6m"),
+            (json!({ "cron": "fixedRate 15m", "worse": "neither" }), "lock-at-most=6m"),
+            (json!({ "cron": "*/15 * * * *", "language": "python" }), "\"360\""),
         ] {
-            let RecipeCode { job, others, .. } = code(&job, None);
-            let step = others.into_iter().chain([job]).find(|step| step.help_html.contains(times::PATH)).unwrap();
+            let step = steps(answers).into_iter().find(|step| step.help_html.contains(times::PATH)).unwrap();
             assert!(step.text.contains(time), "{}", step.text);
-        }
-    }
-
-    #[test]
-    fn that_link_brings_the_learners_period_and_the_codes_times() {
-        let schedule = CronSchedule::read("0 */5 * * * *", "UTC").unwrap();
-        let help = code(&JobProfile { worst_failure: WorstFailure::Neither, ..JobProfile::default() }, Some(&schedule))
-            .job
-            .help_html;
-        assert!(
-            ["?period=5m", "slowest=10m", "at_least=1m", "at_most=30m"].iter().all(|part| help.contains(part)),
-            "{help}"
-        );
-        for (cron, query) in [("0 0 2 * * *", "?period=24h"), ("0 0 0 1 * *", "?period=168h")] {
-            let steps = code(&JobProfile::default(), Some(&CronSchedule::read(cron, "UTC").unwrap())).others;
-            assert!(steps.iter().any(|step| step.help_html.contains(query)), "{cron}");
-            let names_the_week = steps.iter().any(|step| step.help_html.contains("a period of a week"));
-            assert_eq!(names_the_week, query.ends_with("168h"), "{cron}");
+            for part in ["?period=15m", "slowest=10m", "at_least=3m", "at_most=6m", "renew=on"] {
+                assert!(step.help_html.contains(part), "{}", step.help_html);
+            }
         }
     }
 }

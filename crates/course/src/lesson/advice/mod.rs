@@ -4,16 +4,23 @@
 //! |---|---|
 //! | [`recommendation`] | the smallest change that meets the answers, and what the page says about it |
 //! | [`recipe`], `shedlock` | the code to copy: from `examples/`, or an annotation for Spring |
+//! | [`project`] | fills the learner's name, schedule and times into that code |
 //! | [`precautions`] | the limits of that code |
-//! | [`schedule`] | reads the learner's schedule and zone, and computes their ticks |
+//! | [`name`] | reads the job's name |
+//! | [`schedule`], `interval` | read the learner's schedule and zone, and compute their ticks |
+//! | `clock_changes` | finds the ticks that a change of the clock affects |
 //! | [`cron_library`] | writes that schedule for each language's cron library |
 
+mod clock_changes;
 pub mod cron_library;
+mod interval;
+pub mod name;
 pub mod precautions;
+pub mod project;
 pub mod recipe;
 pub mod recommendation;
 pub mod schedule;
-mod shedlock;
+pub(super) mod shedlock;
 
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +30,8 @@ use self::recipe::{KeySupport, RecipeLanguage};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct JobProfile {
+    pub work: JobWork,
+    pub name: ShortText,
     #[serde(rename = "worse")]
     pub worst_failure: WorstFailure,
     pub store: JobStore,
@@ -36,6 +45,8 @@ pub struct JobProfile {
 impl Default for JobProfile {
     fn default() -> JobProfile {
         JobProfile {
+            work: JobWork::default(),
+            name: ShortText("settle-invoices".to_owned()),
             worst_failure: WorstFailure::default(),
             store: JobStore::default(),
             key: KeySupport::default(),
@@ -61,10 +72,25 @@ impl TryFrom<String> for ShortText {
 
     fn try_from(text: String) -> Result<ShortText, String> {
         match text.chars().count() > ShortText::MAX_CHARS || text.contains('\0') {
-            true => Err(format!("a schedule or zone may have at most {} characters, and no NUL", ShortText::MAX_CHARS)),
+            true => Err(format!(
+                "a name, schedule or zone may have at most {} characters, and no NUL",
+                ShortText::MAX_CHARS
+            )),
             false => Ok(ShortText(text)),
         }
     }
+}
+
+/// What one run of the job does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum JobWork {
+    #[default]
+    Action,
+    Batch,
+    Outbox,
+    /// It refreshes something that each replica keeps for itself.
+    Local,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,7 +128,17 @@ pub struct JobQuestion {
     pub choices: &'static [(&'static str, &'static str, &'static str)],
 }
 
-pub const QUESTIONS: [JobQuestion; 4] = [
+pub const QUESTIONS: [JobQuestion; 5] = [
+    JobQuestion {
+        field: "work",
+        text: "What does one run do?",
+        choices: &[
+            ("action", "One action", "A payment, a report, or filling a shared cache"),
+            ("batch", "A batch of items", "It pays each merchant, or mails each user"),
+            ("outbox", "It drains a table", "It sends whatever is new, as in an outbox"),
+            ("local", "It refreshes its own pod", "Each pod has its own cache or files"),
+        ],
+    },
     JobQuestion {
         field: "worse",
         text: "Which would be worse for this job?",
@@ -152,7 +188,7 @@ mod tests {
     fn answers_without_a_schedule_get_a_nightly_tick() {
         let stored = json!({ "worse": "miss", "store": "redis", "key": "no", "length": "hour", "language": "go" });
         let job: JobProfile = from_value(stored).unwrap();
-        assert_eq!(job.recommendation().name(), "redis-lease-go-no-key");
+        assert_eq!(job.recommendation().measured_name().unwrap(), "redis-lease-go-no-key");
         assert_eq!([job.cron.0, job.zone.0], ["0 0 2 * * *", "UTC"]);
     }
 }

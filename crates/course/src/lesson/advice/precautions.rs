@@ -1,8 +1,9 @@
 //! What the recommended code cannot do for the learner. In all texts, code stands between backticks.
 
-use super::recipe::{KeySupport, LEASE_S, Recipe, RecipeLanguage, RecipeVariant};
+use super::recipe::{KeySupport, Recipe, RecipeLanguage, RecipeVariant, RowSource};
 use super::recommendation::Recommendation;
 use super::{JobProfile, JobStore};
+use crate::lesson::times::duration::words;
 
 pub struct Precaution {
     /// Says what to do. The page folds the paragraphs under it.
@@ -21,6 +22,10 @@ impl Precaution {
 
 impl JobProfile {
     pub fn precautions(&self) -> Vec<Precaution> {
+        if let Some(Recipe::Rows(source, key)) = self.recommendation().recipe() {
+            return row_precautions(source, key);
+        }
+
         let precautions = [
             self.slow_run_precaution(),
             self.retry_precaution(),
@@ -33,17 +38,19 @@ impl JobProfile {
     }
 
     /// What happens to a run that is slow or breaks off.
-    pub fn timing(&self) -> String {
-        let (_, limit) = self.length.run_time_limit();
+    fn timing(&self) -> String {
+        let (_, limit) = self.run_length().run_time_limit();
+        let settings = self.settings();
+        let [lease, helper_lease] = [settings.times.at_most_ms, settings.helper_lease_s() * 1000].map(words);
         match self.recommendation().recipe() {
             None if self.store == JobStore::Postgres => format!(
                 "`Locks` renews the lease for as long as the job runs, even if it hangs, so give each call a timeout. \
-                 A tick that comes during a run is skipped, and after a crash no tick runs for up to {limit}. A replica \
+                 A tick that comes during a run is skipped, and after a crash no tick runs for up to {lease}. A replica \
                  whose timer is late by more than `lockAtLeastFor` can repeat the tick."
             ),
             None => format!(
                 "Keep `lockAtMostFor` well above your slowest run. A tick that comes during a run is skipped, and \
-                 after a crash no tick runs for up to {limit}. A replica whose timer is late by more than \
+                 after a crash no tick runs for up to {lease}. A replica whose timer is late by more than \
                  `lockAtLeastFor` can repeat the tick."
             ),
             Some(Recipe::Finale) => {
@@ -52,12 +59,11 @@ impl JobProfile {
                     .to_owned()
             }
             Some(Recipe::Lease(..)) => format!(
-                "After a crash, the tick waits about {LEASE_S} seconds for another replica. The helper cancels a job \
+                "After a crash, the tick waits up to {helper_lease} for another replica. The helper cancels a job \
                  after {limit}, or when it has lost its lease. The job may keep running anyway, so the rows it writes \
                  need a unique index on the tick."
             ),
-            Some(Recipe::Rows(..)) => "A row whose call outlasts its time limit counts as failed.".to_owned(),
-            Some(Recipe::Claim(_)) => {
+            Some(Recipe::Claim(_) | Recipe::Rows(..)) => {
                 "Nobody retries a tick that has failed, so raise an alarm when its payment is missing. If a failover \
                  loses a claim, the tick can still be paid twice. Another replica may begin the next tick during a run."
                     .to_owned()
@@ -153,7 +159,7 @@ impl JobProfile {
             ),
             (
                 self.is_finale(),
-                "`settle.cron=-` switches the job off. When you switch it back on, it pays all missed ticks, unless \
+                "The cron value `-` switches the job off. When you switch it back on, it pays all missed ticks, unless \
                  you first delete its row in `done_marks`.",
             ),
             (
@@ -228,6 +234,53 @@ impl JobProfile {
             you have many such jobs, the helper in `examples/database-lease` is worth the extra code.";
         Precaution::from_conditional("Decide whether you need our helper instead", &[(self.is_finale(), text)])
     }
+}
+
+fn row_precautions(source: RowSource, key: KeySupport) -> Vec<Precaution> {
+    let (is_batch, has_key) = (source == RowSource::Batch, key == KeySupport::Yes);
+    let alarms = [
+        (true, "A row that keeps failing is tried 15 times in about four hours, and is then `failed`."),
+        (
+            !has_key,
+            "A row is `doubtful` after a crash in its call, a timeout or a 5xx. Ask your bank whether it has that row.",
+        ),
+        (
+            true,
+            "Raise an alarm if this finds any: `select key, state from work_rows where state in ('doubtful', 'failed')`.",
+        ),
+        (has_key, "Send a failed row again before your bank forgets its key."),
+    ];
+    let calls = [
+        (
+            true,
+            "Each call gets 20 seconds. Set that time limit above your slowest call, and use no client that retries.",
+        ),
+        (true, "A deployment waits for one call at most, however long the whole batch or backlog takes."),
+        (true, "Each pod makes one call at a time, and rows go out in no promised order."),
+    ];
+    let rows = [
+        (
+            is_batch,
+            "Your query must return one row for each id. After an outage it runs once for each missed tick, so select by the tick’s date, or take the amount off the balance in the same statement.",
+        ),
+        (
+            is_batch,
+            "Deploy between two ticks, because your old code writes no rows. The first start waits for the next tick.",
+        ),
+        (
+            !is_batch,
+            "Add each row in the transaction of your own change, with an id that says what it is for, such as `order-42-confirmation`. The same id is never added twice.",
+        ),
+        (
+            !is_batch,
+            "If you have an outbox table already, stop its old job, and then move its unsent rows into `work_rows`.",
+        ),
+    ];
+    vec![
+        Precaution::from_conditional("Raise an alarm for rows that need a person", &alarms),
+        Precaution::from_conditional("Check the time limit against your calls", &calls),
+        Precaution::from_conditional("Add the right rows", &rows),
+    ]
 }
 
 #[cfg(test)]

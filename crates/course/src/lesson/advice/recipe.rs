@@ -7,16 +7,10 @@ mod files;
 
 use serde::{Deserialize, Serialize};
 
-use super::{JobStore, shedlock};
+use super::JobStore;
 
 /// A recipe without its key lacks the line that contains this.
 pub const KEY_HEADER: &str = "Idempotency-Key";
-/// The schedule, the zone and the longest run in a job's file, which the page replaces.
-const SHIPPED_CRON: &str = "0 0 2 * * *";
-const SHIPPED_ZONE: &str = "\"UTC\"";
-const SHIPPED_LONGEST_RUN_S: u32 = 300;
-/// The lease in a job's file. The helper renews it, so it does not depend on the job's length.
-pub const LEASE_S: u32 = 60;
 /// The lease in `aegis.toml`. It is short, so that a test takes minutes.
 pub const TESTED_LEASE_S: u32 = 12;
 
@@ -46,15 +40,6 @@ pub enum RowSource {
 pub struct RecipeVariant {
     pub recipe: Recipe,
     pub language: RecipeLanguage,
-}
-
-/// What the page fills into a job's file.
-pub struct JobSettings {
-    pub cron: String,
-    pub zone: String,
-    pub longest_run_s: u32,
-    /// The shortest time between two ticks.
-    pub gap_ms: Option<i64>,
 }
 
 /// Whether the receiver takes an idempotency key.
@@ -88,13 +73,17 @@ impl RecipeLanguage {
         self.title().to_ascii_lowercase()
     }
 
-    /// How a job's file writes a number of seconds.
-    fn seconds(self, count: u32) -> String {
+    /// The file in which a project lists its libraries, and the command that fetches them and compiles it.
+    pub fn project_file_and_command(self) -> (&'static str, &'static str) {
         match self {
-            RecipeLanguage::Java => format!("ofSeconds({count})"),
-            RecipeLanguage::Python => format!("seconds={count}"),
-            RecipeLanguage::Node => format!("Seconds: {count}"),
-            RecipeLanguage::Go => format!("{count} * time.Second"),
+            RecipeLanguage::Java => ("pom.xml", "mvn --batch-mode --quiet package"),
+            RecipeLanguage::Python => {
+                ("requirements.txt", "python3 -m pip install --quiet --target lib -r requirements.txt")
+            }
+            RecipeLanguage::Node => {
+                ("package.json", "npm install --no-audit --no-fund --ignore-scripts --engine-strict")
+            }
+            RecipeLanguage::Go => ("go.mod", "go build -mod=mod -buildvcs=false -o app"),
         }
     }
 
@@ -127,8 +116,15 @@ pub enum FileRole {
 pub struct RecipeFile {
     pub role: FileRole,
     /// The path within the application's folder.
-    pub path: &'static str,
+    pub path: String,
     pub text: String,
+}
+
+impl RecipeFile {
+    /// The path without the folders that Maven prescribes.
+    pub fn name(&self) -> &str {
+        self.path.trim_start_matches("src/main/java/com/example/demo/").trim_start_matches("src/main/resources/")
+    }
 }
 
 impl RecipeVariant {
@@ -176,7 +172,7 @@ impl RecipeVariant {
     pub fn files(self) -> Vec<RecipeFile> {
         let file = |&(role, path, text): &files::ShippedFile| {
             let text = if self.drops_key() { self.without_key(text) } else { text.to_owned() };
-            RecipeFile { role, path, text }
+            RecipeFile { role, path: path.to_owned(), text }
         };
         files::of(self).iter().map(file).collect()
     }
@@ -189,76 +185,11 @@ impl RecipeVariant {
         text.replace(&self.language.takes_keys(true), &self.language.takes_keys(false))
             .replace("promise = \"exactly-once\"", &format!("promise = \"{promise}\""))
     }
-
-    /// What a learner copies into a project of their own.
-    pub(super) fn files_to_copy(self, settings: &JobSettings) -> Vec<RecipeFile> {
-        let adapt_file = |file: RecipeFile| {
-            let text = match (file.role, self.language) {
-                (FileRole::Scaffolding, _) => return None,
-                (FileRole::Job, _) => self.with_settings(&file.text, settings),
-                (FileRole::Properties, _) => shedlock::filled_properties(&file.text, settings),
-                (FileRole::Libraries, RecipeLanguage::Java) => dependencies(&file.text),
-                _ => return Some(file),
-            };
-            Some(RecipeFile { text, ..file })
-        };
-        self.files().into_iter().filter_map(adapt_file).collect()
-    }
-
-    fn with_settings(self, job: &str, settings: &JobSettings) -> String {
-        let seconds = |count| self.language.seconds(count);
-        job.replace(&seconds(SHIPPED_LONGEST_RUN_S), &seconds(settings.longest_run_s))
-            .replace(SHIPPED_ZONE, &format!("{:?}", settings.zone))
-            .replace(SHIPPED_CRON, &settings.cron.escape_debug().to_string())
-    }
-}
-
-/// The lines within a Maven project's `<dependencies>`.
-fn dependencies(pom: &str) -> String {
-    let lines = pom.split_inclusive('\n').skip_while(|line| !line.contains("<dependencies>")).skip(1);
-    lines.take_while(|line| !line.contains("</dependencies>")).map(|line| line.replacen("    ", "", 1)).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn settings() -> JobSettings {
-        JobSettings {
-            cron: "0 30 6 * * *".to_owned(),
-            zone: "Asia/Tokyo".to_owned(),
-            longest_run_s: 1800,
-            gap_ms: Some(60_000),
-        }
-    }
-
-    #[test]
-    fn each_setting_has_one_place_in_the_job_and_the_helper_is_copied_as_measured() {
-        for variant in
-            RecipeVariant::all().filter(|variant| matches!(variant.recipe, Recipe::Lease(..) | Recipe::Claim(_)))
-        {
-            let measured = variant.files();
-            let shown = variant.files_to_copy(&settings());
-            let added = |text: &str| shown[0].text.matches(text).count() - measured[0].text.matches(text).count();
-            let times = usize::from(matches!(variant.recipe, Recipe::Lease(..)));
-            let counts = ["0 30 6 * * *", "\"Asia/Tokyo\"", "1800"].map(added);
-            assert_eq!(counts, [1, 1, times], "{}", variant.name());
-            assert_eq!((shown[1].role, &shown[1]), (FileRole::Helper, &measured[1]));
-        }
-    }
-
-    #[test]
-    fn the_finales_job_is_copied_as_measured_and_only_its_properties_are_filled_in() {
-        let shown = RecipeVariant::FINALE.files_to_copy(&settings());
-        for file in shown.iter().filter(|file| !matches!(file.role, FileRole::Properties | FileRole::Libraries)) {
-            assert!(RecipeVariant::FINALE.files().contains(file), "{}", file.path);
-        }
-        let properties = &shown[1].text;
-        for part in ["cron=0 30 6 * * *\n", "zone=Asia/Tokyo\n", "most=10m", "least=30s", "delay=1m", "pool.size="] {
-            assert!(properties.contains(part), "{part} in {properties}");
-        }
-        assert!(!properties.contains("datasource"), "{properties}");
-    }
 
     #[test]
     fn only_the_manifest_follows_redirects_speeds_up_the_schedule_or_accepts_a_loss_of_data() {
@@ -271,11 +202,9 @@ mod tests {
     }
 
     #[test]
-    fn the_leases_that_the_page_names_are_those_of_the_files() {
+    fn the_lease_that_the_page_names_is_that_of_the_test() {
         for variant in RecipeVariant::all().filter(|variant| matches!(variant.recipe, Recipe::Lease(..))) {
             let files = variant.files();
-            let setting = files[0].text.lines().find(|line| line.contains("LEASE_S") || line.contains("lease-s"));
-            assert!(setting.unwrap().contains(&LEASE_S.to_string()), "{}", variant.name());
             assert!(files.last().unwrap().text.contains(&format!("SETTLE_LEASE_S={TESTED_LEASE_S}")));
         }
     }
@@ -296,7 +225,7 @@ mod tests {
                 if is_of_other_recipe && file.path.starts_with("ticks") {
                     continue;
                 }
-                let first = texts.entry(file.path).or_insert_with(|| file.text.clone());
+                let first = texts.entry(file.path.clone()).or_insert_with(|| file.text.clone());
                 assert!(*first == file.text, "{} differs in {}", file.path, variant.name());
             }
         }
@@ -305,7 +234,7 @@ mod tests {
     #[test]
     fn the_code_for_the_labs_bank_is_marked_and_comes_after_the_job() {
         for variant in RecipeVariant::all() {
-            let files = variant.files_to_copy(&settings());
+            let files = variant.files();
             let file = files.iter().find(|file| file.text.contains("FOLLOW_REDIRECTS")).unwrap();
             let (job, lab) = file.text.split_once("Only the lab's bank needs redirects.").unwrap();
             assert!(job.contains("2xx") || job.contains("the bank answered"), "{}", variant.name());
@@ -349,13 +278,5 @@ mod tests {
                 assert!(names.contains(&name.replace('*', language)), "{name} in {language}");
             }
         }
-    }
-
-    #[test]
-    fn only_the_dependencies_are_cut_from_a_pom() {
-        let files = RecipeVariant { recipe: Recipe::Claim(JobStore::Postgres), language: RecipeLanguage::Java }
-            .files_to_copy(&settings());
-        let pom = &files.iter().find(|file| file.role == FileRole::Libraries).unwrap().text;
-        assert!(pom.starts_with("<dependency>\n  <groupId>") && pom.ends_with("\n</dependency>\n"), "{pom}");
     }
 }

@@ -1,13 +1,15 @@
 //! The smallest change that meets the learner's answers, and what the page says about it. In all texts, code stands
 //! between backticks.
 
-use super::cron_library;
-use super::recipe::{JobSettings, KeySupport, Recipe, RecipeFile, RecipeLanguage, RecipeVariant, TESTED_LEASE_S};
-use super::schedule::{CronSchedule, TickSource};
-use super::{JobProfile, JobStore, RunLength, WorstFailure, shedlock};
-use crate::lesson::finale::AT_MOST_MS;
-use crate::lesson::times::Times;
+use super::name::JobName;
+use super::project::{self, JobSettings};
+use super::recipe::{KeySupport, Recipe, RecipeFile, RecipeLanguage, RecipeVariant, RowSource, TESTED_LEASE_S};
+use super::schedule::{CronSchedule, ScheduleError, TickSource};
+use super::{JobProfile, JobStore, JobWork, RunLength, WorstFailure, cron_library, shedlock};
+use crate::lesson::times::{LONGEST_PERIOD_MS, Suggestion, Times};
 
+/// How late we take a cron timer to be.
+const LATE_MS: u64 = 2000;
 /// Stands in the code while the learner has given no valid schedule, as `ZONE_PLACEHOLDER` does for the zone. No
 /// library accepts these, so the job cannot run at a wrong time.
 const CRON_PLACEHOLDER: &str = "YOUR SCHEDULE";
@@ -18,44 +20,44 @@ pub enum Recommendation {
     /// The job keeps its `@Scheduled`, and gets a `@SchedulerLock`.
     ShedLock(JobStore),
     Recipe(RecipeVariant),
+    /// Each replica has to run the job.
+    NoLock,
+    /// The job needs `claim-per-row`, but has no Postgres.
+    NoRecipe,
 }
 
 impl Recommendation {
-    /// The name for `aegis app example`.
-    pub fn name(self) -> String {
-        match self {
-            Recommendation::ShedLock(_) => "spring-shedlock".to_owned(),
-            Recommendation::Recipe(variant) => variant.name(),
-        }
-    }
-
     /// The application whose recorded results the page shows.
-    pub fn measured_name(self) -> String {
+    pub fn measured_name(self) -> Option<String> {
         match self {
-            Recommendation::ShedLock(_) => self.name(),
-            Recommendation::Recipe(variant) => variant.measured().name(),
+            Recommendation::ShedLock(_) => Some("spring-shedlock".to_owned()),
+            Recommendation::Recipe(variant) => Some(variant.measured().name()),
+            Recommendation::NoLock | Recommendation::NoRecipe => None,
         }
     }
 
     pub fn recipe(self) -> Option<Recipe> {
         match self {
-            Recommendation::ShedLock(_) => None,
             Recommendation::Recipe(variant) => Some(variant.recipe),
+            _ => None,
         }
     }
 
     pub fn tick_source(self) -> TickSource {
         match self {
             Recommendation::ShedLock(_) => TickSource::Spring,
-            Recommendation::Recipe(_) => TickSource::Helper,
+            _ => TickSource::Helper,
         }
     }
 
     pub fn title(self) -> &'static str {
         match self.recipe() {
+            None if self == Recommendation::NoLock => "Use no lock: each pod has to run this job",
+            None if self == Recommendation::NoRecipe => "We have no tested code for this job on Redis",
             None => "Add @SchedulerLock, and set both of its times",
             Some(Recipe::Finale) => "Take the job that you fixed: ShedLock, a retry and a key",
-            Some(Recipe::Rows(..)) => "Claim each row in Postgres",
+            Some(Recipe::Rows(RowSource::Batch, _)) => "Write a row for each item, and claim each row",
+            Some(Recipe::Rows(RowSource::Outbox, _)) => "Claim each row, instead of locking the job",
             Some(Recipe::Claim(JobStore::Postgres)) => "Claim each tick in Postgres",
             Some(Recipe::Claim(JobStore::Redis)) => "Claim each tick in Redis",
             Some(Recipe::Lease(JobStore::Postgres, KeySupport::Yes)) => {
@@ -80,7 +82,13 @@ impl Recommendation {
             Recommendation::ShedLock(JobStore::Redis) => {
                 "ShedLock on Postgres, not on Redis, with times of a few seconds".to_owned()
             }
-            Recommendation::Recipe(RecipeVariant { recipe: Recipe::Claim(_), .. }) => "this code".to_owned(),
+            Recommendation::NoLock | Recommendation::NoRecipe => "no code".to_owned(),
+            Recommendation::Recipe(variant) if matches!(variant.recipe, Recipe::Rows(..)) && !variant.is_measured() => {
+                format!("this recipe in {}", variant.measured().language.title())
+            }
+            Recommendation::Recipe(RecipeVariant { recipe: Recipe::Claim(_) | Recipe::Rows(..), .. }) => {
+                "this code".to_owned()
+            }
             Recommendation::Recipe(RecipeVariant::FINALE) => {
                 "this code on real ShedLock, with a lease of 30 seconds".to_owned()
             }
@@ -99,7 +107,7 @@ impl Recommendation {
 
 impl RunLength {
     /// About three times the slowest run, in seconds and in words.
-    pub(super) fn run_time_limit(self) -> (u32, &'static str) {
+    pub(super) fn run_time_limit(self) -> (u64, &'static str) {
         match self {
             RunLength::Seconds => (180, "three minutes"),
             RunLength::Minutes => (1800, "30 minutes"),
@@ -110,20 +118,70 @@ impl RunLength {
 
 impl JobProfile {
     pub fn recommendation(&self) -> Recommendation {
-        let recipe = match (self.worst_failure, self.key) {
-            (WorstFailure::Neither, _) if self.language == RecipeLanguage::Java => {
+        let recipe = match (self.work, self.store, self.key) {
+            (JobWork::Local, ..) => return Recommendation::NoLock,
+            (JobWork::Batch, JobStore::Postgres, key) => Recipe::Rows(RowSource::Batch, key),
+            (JobWork::Outbox, JobStore::Postgres, key) => Recipe::Rows(RowSource::Outbox, key),
+            (JobWork::Batch, JobStore::Redis, KeySupport::Yes) => Recipe::Lease(JobStore::Redis, KeySupport::Yes),
+            (JobWork::Batch | JobWork::Outbox, JobStore::Redis, _) => return Recommendation::NoRecipe,
+            _ if (self.worst_failure, self.language) == (WorstFailure::Neither, RecipeLanguage::Java) => {
                 return Recommendation::ShedLock(self.store);
             }
+            _ => self.recipe_for_one_action(),
+        };
+        Recommendation::Recipe(RecipeVariant { recipe, language: self.language })
+    }
+
+    fn recipe_for_one_action(&self) -> Recipe {
+        match (self.worst_failure, self.key) {
             (WorstFailure::Neither, _) | (WorstFailure::Twice, KeySupport::No) => Recipe::Claim(self.store),
             (_, KeySupport::Yes) if (self.language, self.store) == (RecipeLanguage::Java, JobStore::Postgres) => {
                 Recipe::Finale
             }
             (WorstFailure::Twice | WorstFailure::Miss, key) => Recipe::Lease(self.store, key),
-        };
-        Recommendation::Recipe(RecipeVariant { recipe, language: self.language })
+        }
     }
 
     pub fn why(&self) -> &'static str {
+        match (self.work, self.store, self.key) {
+            (JobWork::Action, ..) => self.why_for_one_action(),
+            (JobWork::Local, ..) => {
+                "A lock would let one pod refresh its copy, and leave all the others stale. So keep your timer as it is, \
+                 with no `@SchedulerLock`, and also refresh once when a pod starts. If all pods read one shared cache, \
+                 choose “One action” instead."
+            }
+            (JobWork::Batch, JobStore::Postgres, KeySupport::Yes) => {
+                "The tick only writes one row for each item, with its amount frozen. All pods then claim the rows one by \
+                 one, and send each with its own key. A crash costs one retry, and a failing item waits on its own."
+            }
+            (JobWork::Batch, JobStore::Postgres, KeySupport::No) => {
+                "The tick only writes one row for each item, with its amount frozen. All pods then claim the rows one by \
+                 one. Your bank won’t catch a repeat, so a row that may have gone out is never sent again. It becomes \
+                 `doubtful`, for you to settle, and the other rows go on."
+            }
+            (JobWork::Outbox, JobStore::Postgres, KeySupport::Yes) => {
+                "Each pod’s worker claims one row, sends it with its own key, and marks it. After a crash the row is sent \
+                 again, and your bank spots the repeat. The workers look each second, so you need no timer and no lock."
+            }
+            (JobWork::Outbox, JobStore::Postgres, KeySupport::No) => {
+                "Each pod’s worker marks one row as `sending` before it sends it. Your bank won’t catch a repeat, so a row \
+                 that may have gone out is never sent again. It becomes `doubtful`, for you to settle. The workers look \
+                 each second, so you need no timer and no lock."
+            }
+            (JobWork::Batch, JobStore::Redis, KeySupport::Yes) => {
+                "Our recipe for batches needs Postgres. For Redis we have only a lease on the whole job, which runs the \
+                 tick again until it succeeds. You write the loop: send each item with the tick’s key plus the item’s id, \
+                 and the same amount in each retry. One item that keeps failing holds up all later ticks."
+            }
+            (JobWork::Batch | JobWork::Outbox, JobStore::Redis, _) => {
+                "Our recipe claims each row, and needs Postgres. For Redis we have only locks on the whole job, and under \
+                 those a crash loses items or sends them twice. If your rows live in Postgres, choose that here. Otherwise \
+                 take a queue with one message for each item, and check what it does after a crash with `aegis app test`."
+            }
+        }
+    }
+
+    fn why_for_one_action(&self) -> &'static str {
         match (self.worst_failure, self.key) {
             _ if self.recommendation() == Recommendation::Recipe(RecipeVariant::FINALE) => {
                 "Your bank spots a repeat by its key, so the job can retry a tick until it’s paid. ShedLock keeps the \
@@ -157,77 +215,149 @@ impl JobProfile {
         }
     }
 
-    fn settings(&self, schedule: Option<&CronSchedule>) -> JobSettings {
-        let cron = schedule.and_then(|schedule| cron_library::write(schedule, self.language).ok());
+    /// Whether the learner's schedule goes into the code.
+    pub fn has_schedule(&self) -> bool {
+        matches!(self.work, JobWork::Action | JobWork::Batch)
+    }
+
+    /// How long the lock is needed. The page asks that only about one action.
+    pub fn run_length(&self) -> RunLength {
+        match (self.work, self.store) {
+            (JobWork::Action, _) => self.length,
+            (JobWork::Batch, JobStore::Redis) => RunLength::Hour,
+            // The tick only writes the rows.
+            _ => RunLength::Seconds,
+        }
+    }
+
+    pub fn schedule(&self) -> Result<CronSchedule, ScheduleError> {
+        CronSchedule::read(&self.cron.0, &self.zone.0)
+    }
+
+    /// The job as the page of lock times takes it, with the times that this page suggests.
+    pub fn lock_times(&self) -> Times {
+        let gap_ms = self.schedule().ok().and_then(|schedule| schedule.shortest_gap_ms());
+        let period_ms = gap_ms.map_or(LONGEST_PERIOD_MS, |ms| ms.unsigned_abs().min(LONGEST_PERIOD_MS));
+        let slowest_ms = self.run_length().run_time_limit().0 * 1000 / 3;
+        let usual_ms = slowest_ms.min(period_ms) / 5;
+        let job = Times { period_ms, usual_ms, slowest_ms, late_ms: LATE_MS.min(period_ms / 5), ..Times::default() };
+
+        // Only `RedisLocks` does not renew.
+        let Suggestion { times, fixed, .. } = Suggestion::new(job, None);
+        fixed.filter(|_| self.recommendation() == Recommendation::ShedLock(JobStore::Redis)).unwrap_or(times)
+    }
+
+    pub(super) fn settings(&self) -> JobSettings {
+        let schedule = self.schedule().ok();
+        let cron = schedule.as_ref().and_then(|schedule| cron_library::write(schedule, self.language).ok());
         JobSettings {
+            name: JobName::read(&self.name.0).unwrap_or_else(|_| JobName::placeholder()),
             cron: cron.unwrap_or_else(|| CRON_PLACEHOLDER.to_owned()),
             zone: schedule.map_or_else(|| ZONE_PLACEHOLDER.to_owned(), |schedule| schedule.zone.to_string()),
-            longest_run_s: self.length.run_time_limit().0,
-            gap_ms: schedule.and_then(CronSchedule::shortest_gap_ms),
+            longest_run_s: self.run_length().run_time_limit().0,
+            times: self.lock_times(),
         }
     }
 
-    /// The job and the lock times of the recommended code, if that uses ShedLock and they can be played.
-    pub fn lock_times(&self, schedule: Option<&CronSchedule>) -> Option<Times> {
-        let settings = self.settings(schedule);
+    /// The name of the project's folder. `None` if there is no code, or if it would have a placeholder.
+    pub fn project_name(&self) -> Option<String> {
+        let has_cron = !self.has_schedule() || self.settings().cron != CRON_PLACEHOLDER;
+        let name = JobName::read(&self.name.0).ok()?;
+        (has_cron && self.recommendation().measured_name().is_some()).then(|| name.slug())
+    }
+
+    /// A whole application with its `aegis.toml`. The job comes first.
+    pub fn project(&self) -> Vec<RecipeFile> {
         match self.recommendation() {
-            Recommendation::ShedLock(store) => {
-                shedlock::times(&settings, shedlock::longest_run_ms(&settings), store == JobStore::Postgres)
-            }
-            Recommendation::Recipe(RecipeVariant::FINALE) => shedlock::times(&settings, AT_MOST_MS, true),
-            Recommendation::Recipe(_) => None,
+            Recommendation::ShedLock(store) => self.settings().fill_in(shedlock::files(store), None),
+            Recommendation::Recipe(variant) => self.settings().fill_in(variant.files(), Some(variant)),
+            Recommendation::NoLock | Recommendation::NoRecipe => Vec::new(),
         }
     }
 
-    /// The files to copy, the job first. `schedule` is `None` while the learner's cannot be read.
-    pub fn files(&self, schedule: Option<&CronSchedule>) -> Vec<RecipeFile> {
-        let settings = self.settings(schedule);
-        match self.recommendation() {
-            Recommendation::ShedLock(store) => shedlock::files(store, &settings),
-            Recommendation::Recipe(variant) => variant.files_to_copy(&settings),
-        }
+    /// The part of the project that goes into the learner's own service.
+    pub fn files(&self) -> Vec<RecipeFile> {
+        project::files_to_copy(self.project())
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::lesson::times::TimesForm;
+    use crate::lesson::times::duration::for_shedlock;
 
     #[test]
     fn the_smallest_change_that_meets_the_answers_is_recommended() {
         let cases = [
             (WorstFailure::Twice, JobStore::Postgres, KeySupport::Yes, RecipeLanguage::Java, "shedlock"),
             (WorstFailure::Miss, JobStore::Postgres, KeySupport::Yes, RecipeLanguage::Java, "shedlock"),
-            (
-                WorstFailure::Miss,
-                JobStore::Postgres,
-                KeySupport::No,
-                RecipeLanguage::Java,
-                "database-lease-java-no-key",
-            ),
+            (WorstFailure::Miss, JobStore::Postgres, KeySupport::No, RecipeLanguage::Java, "database-lease-go-no-key"),
             (WorstFailure::Twice, JobStore::Redis, KeySupport::Yes, RecipeLanguage::Java, "redis-lease-java"),
             (WorstFailure::Twice, JobStore::Postgres, KeySupport::No, RecipeLanguage::Java, "claim-per-tick-java"),
             (WorstFailure::Twice, JobStore::Redis, KeySupport::No, RecipeLanguage::Node, "redis-claim-node"),
-            (WorstFailure::Miss, JobStore::Redis, KeySupport::No, RecipeLanguage::Java, "redis-lease-java-no-key"),
+            (WorstFailure::Miss, JobStore::Redis, KeySupport::No, RecipeLanguage::Java, "redis-lease-go-no-key"),
             (WorstFailure::Neither, JobStore::Postgres, KeySupport::Yes, RecipeLanguage::Java, "spring-shedlock"),
             (WorstFailure::Neither, JobStore::Postgres, KeySupport::Yes, RecipeLanguage::Go, "claim-per-tick-go"),
         ];
         for (worst_failure, store, key, language, name) in cases {
             assert_eq!(
-                JobProfile { worst_failure, store, key, language, ..JobProfile::default() }.recommendation().name(),
+                JobProfile { worst_failure, store, key, language, ..JobProfile::default() }
+                    .recommendation()
+                    .measured_name()
+                    .unwrap(),
                 name
             );
         }
     }
 
+    fn job(answers: serde_json::Value) -> JobProfile {
+        serde_json::from_value(answers).unwrap()
+    }
+
     #[test]
-    fn shedlock_keeps_its_lock_for_less_than_the_time_to_the_next_tick() {
-        let job = JobProfile { worst_failure: WorstFailure::Neither, length: RunLength::Hour, ..JobProfile::default() };
-        for (cron, at_least) in
-            [("@daily", "1m"), ("* * * * *", "30s"), ("*/59 * * * *", "30s"), ("0,1 0 2 * * *", "500ms")]
+    fn what_one_run_does_decides_first() {
+        for (work, store, key, name) in [
+            ("batch", "postgres", "yes", Some("claim-per-row-batch-java")),
+            ("outbox", "postgres", "no", Some("claim-per-row-go-no-key")),
+            ("batch", "redis", "yes", Some("redis-lease-java")),
+            ("batch", "redis", "no", None),
+            ("outbox", "redis", "yes", None),
+            ("local", "postgres", "yes", None),
+        ] {
+            let job = job(json!({ "work": work, "store": store, "key": key, "worse": "neither" }));
+            assert_eq!(job.recommendation().measured_name().as_deref(), name, "{job:?}");
+            assert_eq!([job.files().is_empty(), job.project_name().is_none()], [name.is_none(); 2], "{job:?}");
+        }
+    }
+
+    #[test]
+    fn all_languages_get_the_times_that_the_page_of_lock_times_suggests() {
+        for (cron, lease_s) in [("* * * * *", 55), ("30 2 * * *", 600)] {
+            let code = |language| job(json!({ "cron": cron, "length": "seconds", "language": language })).files();
+            let lease = format!("lock-at-most={}\n", for_shedlock(lease_s * 1000));
+            assert!(code("java")[1].text.contains(&lease), "{}", code("java")[1].text);
+            for language in ["python", "node", "go"] {
+                assert!(code(language)[0].text.contains(&format!("\"{lease_s}\"")), "{language}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_times_of_any_schedule_can_be_played_and_only_renewing_code_gets_a_short_lease() {
+        for cron in ["* * * * * *", "0,1 0 2 * * *", "*/59 * * * *", "@hourly", "@monthly", "0 0 2 29 2 *", "nonsense"]
         {
-            let text = job.files(Some(&CronSchedule::read(cron, "UTC").unwrap())).remove(0).text;
-            assert!(text.contains(&format!("lockAtMostFor = \"3h\", lockAtLeastFor = \"{at_least}\"")), "{text}");
+            for length in ["seconds", "minutes", "hour"] {
+                let times = |store| {
+                    job(json!({ "cron": cron, "length": length, "worse": "neither", "store": store })).lock_times()
+                };
+                let (postgres, redis) = (times("postgres"), times("redis"));
+                assert_eq!(Suggestion::new(postgres, Some(postgres)).times, postgres, "{cron}");
+                assert!(!redis.is_renewed && redis.at_most_ms > redis.slowest_ms, "{cron}");
+                assert!([postgres, redis].iter().all(|times| TimesForm::from(*times).read().is_ok()), "{cron}");
+            }
         }
     }
 
@@ -239,7 +369,7 @@ mod tests {
             (WorstFailure::Neither, JobStore::Redis),
         ] {
             assert!(
-                JobProfile { worst_failure, store, ..JobProfile::default() }.files(None)[1]
+                JobProfile { worst_failure, store, ..JobProfile::default() }.files()[1]
                     .text
                     .contains("scheduling.pool.size=8")
             );
@@ -249,7 +379,7 @@ mod tests {
     #[test]
     fn all_code_with_shedlock_on_postgres_lets_a_deployment_wait_for_virtual_threads() {
         for worst_failure in [WorstFailure::Twice, WorstFailure::Neither] {
-            let properties = JobProfile { worst_failure, ..JobProfile::default() }.files(None).remove(1).text;
+            let properties = JobProfile { worst_failure, ..JobProfile::default() }.files().remove(1).text;
             for part in ["shutdown.await-termination=", "shutdown.await-termination-period=30m\n"] {
                 assert!(properties.contains(part), "{part} in {properties}");
             }
@@ -260,16 +390,17 @@ mod tests {
     fn shedlock_on_redis_waits_with_a_scheduler_of_its_own() {
         let files =
             JobProfile { worst_failure: WorstFailure::Neither, store: JobStore::Redis, ..JobProfile::default() }
-                .files(None);
+                .files();
         assert!(!files[1].text.contains("await-termination"), "{}", files[1].text);
         assert!(files[2].text.contains("ThreadPoolTaskScheduler taskScheduler("), "{}", files[2].text);
     }
 
     #[test]
     fn an_unusable_schedule_leaves_a_placeholder_in_the_code() {
-        let job = JobProfile { language: RecipeLanguage::Python, ..JobProfile::default() };
-        for schedule in [None, Some(&CronSchedule::read("0 0 2 15W * *", "UTC").unwrap())] {
-            assert!(job.files(schedule)[0].text.contains(CRON_PLACEHOLDER));
+        for cron in ["nonsense", "0 0 2 15W * *"] {
+            let job = job(json!({ "language": "python", "cron": cron }));
+            assert!(job.files()[0].text.contains(CRON_PLACEHOLDER) && job.project_name().is_none());
         }
+        assert!(job(json!({ "work": "outbox", "cron": "nonsense" })).project_name().is_some());
     }
 }

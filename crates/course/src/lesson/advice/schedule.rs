@@ -8,6 +8,9 @@ use scenario::cron::timetable::Timetable;
 use scenario::cron::zone::Zone;
 use scenario::cron::{InvalidSchedule, nickname};
 
+use super::interval;
+use crate::lesson::times::duration;
+
 const DAY_MS: i64 = 86_400_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +19,8 @@ pub struct CronSchedule {
     pub(super) fields: [String; 6],
     pub dialect: Dialect,
     pub zone: Zone,
+    /// If the learner gave an interval: its length, and the period of the expression that stands for it.
+    interval_ms: Option<(u64, u64)>,
 }
 
 /// Who computes the ticks. They differ when the clocks change.
@@ -28,6 +33,7 @@ pub enum TickSource {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScheduleError {
     Cron(InvalidSchedule),
+    /// It names an interval, but its length cannot be read.
     Interval,
     /// All of `@Scheduled(…)`.
     Annotation,
@@ -55,9 +61,7 @@ impl fmt::Display for ScheduleError {
                 "We can’t read the schedule: {error}. Write it as for Spring, with six fields and weekdays by name."
             ),
             ScheduleError::Cron(error) => write!(f, "We can’t read the schedule: {error}."),
-            ScheduleError::Interval => {
-                f.write_str("The code needs a cron expression, not an interval. `0 */5 * * * *` is every five minutes.")
-            }
+            ScheduleError::Interval => f.write_str("We can’t read the interval. Write it like `fixedDelay 30s`."),
             ScheduleError::Annotation => {
                 f.write_str("Enter only the cron expression of `@Scheduled`, such as `0 30 2 * * *`.")
             }
@@ -75,13 +79,31 @@ impl fmt::Display for ScheduleError {
 
 impl CronSchedule {
     pub fn read(cron: &str, zone: &str) -> Result<CronSchedule, ScheduleError> {
-        let (fields, dialect) = read_cron(unquoted(cron))?;
+        let cron = unquoted(cron);
+        let typed_ms = interval::read_ms(cron).filter(|ms| *ms > 0 && nickname(cron).is_none());
+        let nearest = typed_ms.map(interval::nearest_cron);
+        let (fields, dialect) = read_cron(nearest.as_ref().map_or(cron, |(cron, _)| cron))?;
+        let interval_ms = typed_ms.zip(nearest.map(|(_, period_ms)| period_ms));
+
         let zone = Zone::parse(unquoted(zone)).map_err(|_| ScheduleError::Zone)?;
         let name = zone.to_string();
         if !name.contains('/') && !["UTC", "GMT"].contains(&name.as_str()) {
             return Err(ScheduleError::ZoneNotRegion);
         }
-        Ok(CronSchedule { fields, dialect, zone })
+        Ok(CronSchedule { fields, dialect, zone, interval_ms })
+    }
+
+    /// Says what has become of an interval.
+    pub fn interval_note(&self) -> Option<String> {
+        let (typed_ms, period_ms) = self.interval_ms?;
+        let mut note = format!(
+            "Each pod would count an interval from its own start, so the code follows the clock instead: `{}`.",
+            self.fields.join(" ")
+        );
+        if typed_ms != period_ms {
+            note += &format!(" That is the nearest that cron can keep evenly to {}.", duration::words(typed_ms));
+        }
+        Some(note)
     }
 
     fn timetable(&self, tick_source: TickSource) -> Option<Timetable> {
@@ -95,11 +117,6 @@ impl CronSchedule {
 
     pub fn next_ticks(&self, tick_source: TickSource, now_ms: i64, count: usize) -> Vec<String> {
         self.timetable(tick_source).map(|timetable| timetable.preview(now_ms, count)).unwrap_or_default()
-    }
-
-    /// Whether the zone's clocks change within a year.
-    pub fn has_clock_changes(&self, now_ms: i64) -> bool {
-        (1..=366).any(|day| self.zone.offset_s(now_ms + day * DAY_MS) != self.zone.offset_s(now_ms))
     }
 
     /// The shortest time between two of the first ticks, without clock changes. These ticks cover two rounds of seconds
@@ -119,7 +136,7 @@ fn unquoted(text: &str) -> &str {
 fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {
     let text = nickname(text).unwrap_or(text);
     let uppercase = text.to_ascii_uppercase();
-    if uppercase.starts_with("@EVERY") {
+    if ["EVERY", "FIXEDDELAY", "FIXEDRATE"].iter().any(|word| uppercase.contains(word)) {
         return Err(ScheduleError::Interval);
     }
     if uppercase.starts_with("@SCHEDULED") {
@@ -166,6 +183,14 @@ mod tests {
     }
 
     #[test]
+    fn an_interval_becomes_a_cron_expression_and_says_so() {
+        let note = |text| CronSchedule::read(text, "UTC").unwrap().interval_note();
+        assert!(note("fixedRate = 300000").unwrap().ends_with("`0 */5 * * * *`."));
+        assert!(note("fixedDelay 45s").unwrap().ends_with("evenly to 45 s."));
+        assert_eq!((note("@daily"), note("0 2 * * *")), (None, None));
+    }
+
+    #[test]
     fn the_shortest_gap_follows_all_fields() {
         for (cron, minutes) in [
             ("0 */5 * * * *", Some(5)),
@@ -190,7 +215,7 @@ mod tests {
             (r#"@Scheduled(cron = "0 30 2 * * *")"#, "UTC", "only the cron expression"),
             ("0 2 * * ? *", "UTC", "not a valid month"),
             ("0 0 2 * * ? 2030", "UTC", "six"),
-            ("@every 5m", "UTC", "not an interval"),
+            ("fixedDelay = ${delay}", "UTC", "like `fixedDelay 30s`"),
             ("CRON_TZ=Asia/Tokyo 0 2 * * *", "UTC", "Move the time zone"),
             ("0 2 * * * Asia/Tokyo", "UTC", "Move the time zone"),
             ("@daily", "Mars", "don’t know this time zone"),

@@ -2,9 +2,15 @@
 
 use super::Times;
 use super::duration::{for_shedlock, words};
+use crate::lesson::advice::recipe::RecipeFile;
+use crate::lesson::advice::shedlock;
 
-const RENEWAL_COMMENT: &str =
-    "// Wrap your LockProvider in a KeepAliveLockProvider. After one failed renewal, it silently stops renewing.\n";
+const RENEWAL_COMMENT: &str = "// This lease needs Locks.java, which renews it with a KeepAliveLockProvider.\n";
+
+/// The classes without which the annotation would not do what the runs show.
+pub fn renewal_files(times: &Times) -> Vec<RecipeFile> {
+    if times.is_renewed { shedlock::postgres_locks() } else { Vec::new() }
+}
 
 pub fn annotation(times: &Times) -> String {
     let renewal = if times.is_renewed { RENEWAL_COMMENT } else { "" };

@@ -1,4 +1,4 @@
-//! Lengths of time as people type them: `90s`, `10 min`, `1h30m`, `1.5 hours`, and ISO 8601's `PT10M`.
+//! Lengths of time as people type them: `90s`, `10 min`, `1h30m`, `1.5 hours`, `daily`, and ISO 8601's `PT10M`.
 
 use super::{DAY, HOUR, MINUTE, SECOND};
 
@@ -29,6 +29,15 @@ pub fn read(text: &str) -> Result<u64, DurationError> {
     }
     if let Ok(number) = text.parse::<f64>() {
         return if number == 0.0 { Ok(0) } else { Err(DurationError::NoUnit) };
+    }
+
+    // February is the month that leaves the least room.
+    match text.replace(' ', "").trim_start_matches('@') {
+        "hourly" => return Ok(HOUR),
+        "daily" | "nightly" => return Ok(DAY),
+        "weekly" => return Ok(7 * DAY),
+        "monthly" | "1month" => return Ok(28 * DAY),
+        _ => {}
     }
 
     // Without its `P` and `T`, ISO 8601 is the form with units.

@@ -3,11 +3,14 @@
 //! The runs try out the user's ShedLock times, `lockAtLeastFor` and `lockAtMostFor`, on two replicas A and B. A tick is
 //! one firing of the job's schedule.
 
+use domain::action::Action;
+use domain::event::{Event, Kind};
 use domain::judge::Verdict;
 use domain::outcome::TickNote;
 use serde::Serialize;
 
 use super::duration::words;
+use super::plan::TIE_BREAK_MS;
 use super::{RunPlan, Times, TimesCase, ticks};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -23,8 +26,8 @@ pub struct Findings {
 }
 
 impl RunPlan {
-    /// `None` if the run has not kept to the plan's times, so that it says nothing about the user's.
-    pub fn findings(&self, verdict: &Verdict) -> Option<Findings> {
+    /// `None` if the run went otherwise than planned and its timestamps show that the machine was late.
+    pub fn findings(&self, log: &[Event], verdict: &Verdict) -> Option<Findings> {
         let (first, later) = verdict.ticks.split_first()?;
         let findings = Findings {
             paid_twice: verdict.ticks.iter().filter(|tick| tick.payments.len() > 1).count() as u64,
@@ -32,25 +35,51 @@ impl RunPlan {
             is_first_lost: first.payments.is_empty(),
             skipped: later.iter().filter(|tick| tick.payments.is_empty()).count() as u64 + self.unplayed_tick_count,
         };
-        (findings == self.expected_findings).then_some(findings)
+        (findings == self.expected_findings || self.lateness_ms(log) < TIE_BREAK_MS / 2).then_some(findings)
+    }
+
+    /// How far a tick or the crash was behind its planned time, or how long the run stood still, whichever is more.
+    pub(super) fn lateness_ms(&self, log: &[Event]) -> u64 {
+        let is_tick = |event: &Event| matches!(event.kind, Kind::SlotFired { .. });
+        let last_step = log.iter().rposition(|event| matches!(event.kind, Kind::StepEnded { .. }));
+        let script = &log[..last_step.unwrap_or(log.len())];
+        let played = &script[script.iter().position(is_tick).unwrap_or(script.len())..];
+        let mut planned_ms = self.events.iter().map(|(ms, _)| ms - self.start_ms());
+
+        let (mut skipped_ms, mut lateness_ms) = (0, 0);
+        for (previous, event) in played.iter().take(1).chain(played).zip(played) {
+            lateness_ms = lateness_ms.max(event.at_us.saturating_sub(previous.at_us) / 1000);
+            match event.kind {
+                Kind::TimeRepeated { ms } => skipped_ms += ms,
+                Kind::SlotFired { .. } | Kind::StepBegan { action: Action::Kill(_), .. } => {
+                    let now_ms = event.at_us.saturating_sub(played[0].at_us) / 1000 + skipped_ms;
+                    lateness_ms = lateness_ms.max(planned_ms.next().map_or(0, |ms| now_ms.abs_diff(ms)));
+                }
+                _ => {}
+            }
+        }
+        lateness_ms
     }
 
     /// Says which number caused the findings. Code stands between backticks.
     pub fn cause(&self, findings: Findings) -> String {
         match self.case {
-            TimesCase::LateTimer => explain_late_timer(&self.times, findings),
-            TimesCase::Crash => explain_crash(&self.times, findings),
+            TimesCase::LateTimer => explain_late_timer(&self.typed, self.renewed_run_ms(), findings),
+            TimesCase::Crash => explain_crash(&self.typed, findings),
             TimesCase::Ordinary | TimesCase::Slowest => self.explain_whole_run(findings),
         }
     }
 
     fn explain_whole_run(&self, findings: Findings) -> String {
-        let Times { period_ms, at_least_ms, at_most_ms, is_renewed, .. } = self.times;
-        let work_ms = self.work_ms[0];
-        let [period, at_least, at_most, work, late] =
-            [period_ms, at_least_ms, at_most_ms, work_ms, self.start_ms()].map(words);
+        let Times { period_ms, at_most_ms, is_renewed, .. } = self.typed;
+        let (work_ms, late_ms) = match self.case {
+            TimesCase::Ordinary => (self.typed.usual_ms, self.typed.late_ms),
+            _ => (self.typed.slowest_ms, self.start_ms() / self.factor),
+        };
+        let at_least_ms = self.typed.minimum_after_ms(work_ms);
+        let [period, at_least, at_most, work, late] = [period_ms, at_least_ms, at_most_ms, work_ms, late_ms].map(words);
         let loses_lock = !is_renewed && work_ms > at_most_ms;
-        let is_skip_due_to_late_start = self.first_lock_end_ms - self.start_ms() <= period_ms;
+        let is_skip_due_to_late_start = self.first_lock_end_ms - self.start_ms() <= self.times.period_ms;
         if findings.overlaps && work_ms > at_most_ms {
             let lease_effect = if findings.skipped > 0 { "keeps ticks out for only" } else { "ends the lock after" };
             return format!(
@@ -100,11 +129,17 @@ impl RunPlan {
     }
 }
 
-fn explain_late_timer(times: &Times, findings: Findings) -> String {
+fn explain_late_timer(times: &Times, renewed_run_ms: Option<u64>, findings: Findings) -> String {
     let at_least = words(times.at_least_ms);
     if findings.paid_twice == 0 {
         format!(
             "`lockAtLeastFor` keeps the lock after A’s run, so it covers a timer that is less than {at_least} late."
+        )
+    } else if renewed_run_ms.is_some() {
+        format!(
+            "A’s run has renewed the lock, and `KeepAliveLockProvider` with database time then drops the minimum of \
+             {at_least}. So B finds the lock free and pays the same tick again. Make `lockAtMostFor` at least twice the \
+             minimum. The `Locks` class below also prevents it."
         )
     } else if times.at_least_ms == 0 {
         "Without `lockAtLeastFor`, the lock is free as soon as A is done, so B pays the same tick again.".to_owned()

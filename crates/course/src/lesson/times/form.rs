@@ -1,7 +1,7 @@
 //! The fields of the page. They keep what was typed, so that a mistake can be shown beside its field.
 
 use super::duration::{self, DurationError, words};
-use super::{DAY, HOUR, LONGEST_PERIOD_MS, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
+use super::{HOUR, LONGEST_PERIOD_MS, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimesField {
@@ -74,44 +74,36 @@ impl TimesField {
         matches!(self, TimesField::AtLeast | TimesField::AtMost)
     }
 
-    /// The least and the greatest value.
-    fn limits_ms(self) -> (u64, u64) {
+    fn min_ms(self) -> u64 {
         match self {
-            TimesField::Period => (10 * SECOND, LONGEST_PERIOD_MS),
-            TimesField::Late => (SECOND, LONGEST_PERIOD_MS - SECOND),
-            TimesField::AtLeast => (0, DAY),
-            TimesField::Usual | TimesField::Slowest | TimesField::AtMost => (SECOND, DAY),
+            TimesField::Period => SECOND,
+            TimesField::AtLeast => 0,
+            TimesField::Usual | TimesField::Slowest | TimesField::Late | TimesField::AtMost => 1,
         }
+    }
+
+    /// A lease may have to be twice as long as any other time.
+    pub(super) fn max_ms(self) -> u64 {
+        if self == TimesField::AtMost { 2 * LONGEST_PERIOD_MS } else { LONGEST_PERIOD_MS }
     }
 
     /// The values that its slider offers.
     pub fn slider_values_ms(self) -> Vec<u64> {
         let seconds = [0, 1, 2, 3, 5, 10, 15, 20, 30, 45, 55].map(|count| count * SECOND);
         let minutes = [1, 2, 3, 4, 5, 10, 14, 15, 20, 30, 45, 55].map(|count| count * MINUTE);
-        let hours = [1, 2, 3, 6, 12, 23, 24, 48, 168].map(|count| count * HOUR);
-        let (min_ms, max_ms) = self.limits_ms();
-        seconds.into_iter().chain(minutes).chain(hours).filter(|ms| (min_ms..=max_ms).contains(ms)).collect()
+        let hours = [1, 2, 3, 6, 12, 23, 24, 48, 168, 672].map(|count| count * HOUR);
+        seconds.into_iter().chain(minutes).chain(hours).filter(|ms| *ms >= self.min_ms()).collect()
     }
 
     pub fn read(self, text: &str) -> Result<u64, String> {
-        let (min_ms, max_ms) = self.limits_ms();
+        let (min_ms, max_ms) = (self.min_ms(), self.max_ms());
         let ms = duration::read(text).map_err(|error| self.explain(error))?;
-        if self == TimesField::Period && ms > max_ms {
-            return Err(format!(
-                "Write `{}` for any longer period. No run or lock here lasts that long, so the results are the same \
-                 unless a timer is several days late.",
-                words(max_ms)
-            ));
-        }
         if !(min_ms..=max_ms).contains(&ms) {
             let max_text = if self == TimesField::Late { "just below the period".to_owned() } else { words(max_ms) };
             return Err(format!(
                 "The lab supports values from {} to {max_text}. Choose one in that range.",
                 words(min_ms)
             ));
-        }
-        if !ms.is_multiple_of(SECOND) {
-            return Err(format!("The runs count in whole seconds, so write {}.", words(ms.next_multiple_of(SECOND))));
         }
         Ok(ms)
     }
@@ -136,8 +128,7 @@ impl TimesField {
 
 impl From<Times> for TimesForm {
     fn from(times: Times) -> TimesForm {
-        let Times { period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms, is_renewed } = times;
-        TimesForm { texts: [period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms].map(words), is_renewed }
+        TimesForm { texts: times.all_ms().map(words), is_renewed: times.is_renewed }
     }
 }
 

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`duration`] | reads and writes a length of time |
 //! | `form` | the fields, their limits, and what is wrong with their values |
+//! | `scale` | fits short times to a run |
 //! | `plan` | the script of each run |
 //! | `findings` | what a run has shown, and which number caused it |
 //! | `suggestion` | lock times that suit a job, with the reason |
@@ -16,6 +17,7 @@ pub mod duration;
 mod findings;
 mod form;
 mod plan;
+mod scale;
 mod suggestion;
 #[cfg(test)]
 mod tests;
@@ -33,11 +35,11 @@ const SECOND: u64 = 1000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
-pub const LONGEST_PERIOD_MS: u64 = 7 * DAY;
+pub const LONGEST_PERIOD_MS: u64 = 31 * DAY;
 /// ShedLock's `KeepAliveLockProvider` refuses a shorter lease.
-const SHORTEST_RENEWED_MS: u64 = 30 * SECOND;
+pub const SHORTEST_RENEWED_MS: u64 = 30 * SECOND;
 
-/// Values that [`TimesForm::read`] has accepted. All are whole seconds.
+/// Values that [`TimesForm::read`] has accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Times {
     pub period_ms: u64,
@@ -80,28 +82,45 @@ impl TimesCase {
     pub fn name(self) -> &'static str {
         self.into()
     }
-
-    pub fn title(self, times: &Times) -> String {
-        match self {
-            TimesCase::Ordinary => "An ordinary run, whose first tick is a moment late".to_owned(),
-            TimesCase::LateTimer => format!("B’s timer is {} late, and A’s run ends at once", words(times.late_ms)),
-            TimesCase::Slowest => "Your slowest run".to_owned(),
-            TimesCase::Crash => "A crashes before it pays".to_owned(),
-        }
-    }
 }
 
 impl Times {
-    /// Says where ShedLock would free the lock before `lockAtLeastFor` is over, which our lease never does. Each renewal
-    /// takes half a lease off ShedLock's minimum, but with `usingDbTime()` the rest still counts from the first grant.
-    pub fn early_release(&self) -> Option<String> {
-        let half_ms = self.at_most_ms / 2;
-        (self.is_renewed && self.at_least_ms > half_ms && self.slowest_ms > half_ms).then(|| {
+    /// In the order of [`TimesField::ALL`].
+    fn all_ms(&self) -> [u64; 6] {
+        [self.period_ms, self.usual_ms, self.slowest_ms, self.late_ms, self.at_least_ms, self.at_most_ms]
+    }
+
+    fn with_minimum(&self, at_least_ms: u64) -> Times {
+        Times { at_least_ms, ..*self }
+    }
+
+    /// The smallest difference that matters at this period.
+    fn step_ms(&self) -> u64 {
+        if self.period_ms < 10 * SECOND { SECOND / 10 } else { SECOND }
+    }
+
+    /// A day on which the clocks go forward is an hour shorter.
+    fn shortest_period_ms(&self) -> u64 {
+        if self.period_ms.is_multiple_of(DAY) { self.period_ms - HOUR } else { self.period_ms }
+    }
+
+    /// Whether the minimum keeps the late timer out, and lets the next tick in even if the late timer got the lock.
+    fn minimum_passes(&self) -> bool {
+        self.at_least_ms > self.late_ms && self.late_ms + self.at_least_ms < self.shortest_period_ms()
+    }
+
+    /// The minimum that holds after a run of this length. Each renewal takes half a lease off ShedLock's minimum, but
+    /// with `usingDbTime()` the rest still counts from the first grant. So after one renewal, it is always over.
+    fn minimum_after_ms(&self, work_ms: u64) -> u64 {
+        if self.is_renewed && work_ms >= self.at_most_ms / 2 { 0 } else { self.at_least_ms }
+    }
+
+    /// Warns of a minimum that fits into the period of the runs, but not into the shortest day of the year.
+    pub fn short_day_warning(&self) -> Option<String> {
+        (self.shortest_period_ms()..self.period_ms).contains(&(self.late_ms + self.at_least_ms)).then(|| {
             format!(
-                "Here ShedLock differs from these runs. A run that takes between {} and {} is renewed, and ends before \
-                 `lockAtLeastFor` is over. ShedLock with database time then frees the lock early, as soon as that run \
-                 ends, and a late timer can pay again. To avoid that, make `lockAtMostFor` at least twice the minimum.",
-                words(half_ms),
+                "When the clocks go forward for summer time, one day has only 23 h. A `lockAtLeastFor` of {} can then \
+                 keep the next tick out, which these runs don’t show.",
                 words(self.at_least_ms)
             )
         })
@@ -111,7 +130,8 @@ impl Times {
 /// A little less than the period: 14 minutes of 15, or 55 seconds of 60.
 fn slightly_less_than(period_ms: u64) -> u64 {
     let gaps = [DAY / 2, HOUR, 30 * MINUTE, 10 * MINUTE, 5 * MINUTE, MINUTE, 30 * SECOND, 10 * SECOND, 5 * SECOND];
-    period_ms.saturating_sub(gaps.into_iter().find(|gap_ms| gap_ms * 12 <= period_ms).unwrap_or(3 * SECOND))
+    let shortest_gap_ms = (3 * SECOND).min(period_ms * 3 / 10);
+    period_ms - gaps.into_iter().find(|gap_ms| gap_ms * 12 <= period_ms).unwrap_or(shortest_gap_ms)
 }
 
 /// How late a timer of `fixedRate` or `fixedDelay` can be. It leaves room for a minimum of almost the period.

@@ -3,6 +3,7 @@
 //! A gets the first tick, and B the later ones, up to the first that finds the lock free. The plan works out which tick
 //! that is, so that it can leave out most of a long wait. The results never come from here, but from the run's log.
 
+use chrono::DateTime;
 use domain::action::{Action, Fire};
 use domain::catalog::Schedule;
 use domain::setup::{Gated, Handler, ReplicaSetup, Setup};
@@ -10,18 +11,20 @@ use domain::strategy::pg_lease;
 use scenario::{Expect, Scenario, Step};
 
 use super::duration::words;
-use super::{DAY, Findings, MINUTE, SECOND, Times, TimesCase, ticks};
+use super::{Findings, MINUTE, SECOND, Times, TimesCase, ticks};
 use crate::lesson::record::SCHEDULE;
 use crate::lesson::scripts::CRON;
 
+/// When the first tick is due: 2027-01-15 at 02:00 UTC.
+const FIRST_TICK_MS: i64 = 1_799_978_400_000;
 pub(super) const MAX_TICKS: u64 = 30;
 pub(super) const MAX_RENEWALS: u64 = 50;
 /// A run has this many ticks if nothing keeps one out.
 const DEFAULT_TICK_COUNT: u64 = 3;
 /// The length of a job that has nothing to do.
 const INSTANT_JOB_MS: u64 = 50;
-/// The user's times are whole seconds, so whatever is off by this much never ties with one of them.
-const TIE_BREAK_MS: u64 = 500;
+/// The played times are whole seconds, so whatever is off by this much never ties with one of them.
+pub(super) const TIE_BREAK_MS: u64 = 500;
 const MIN_CRASH_TO_RENEWAL_MS: u64 = 2 * SECOND;
 /// How many leases one `pass_time` step may span. Such a step is exact only for its first timers, so it must not span
 /// many renewals.
@@ -31,7 +34,11 @@ const MAX_LEASES_PER_STEP: u64 = 4;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunPlan {
     pub case: TimesCase,
-    pub times: Times,
+    /// The user's times. All sentences name these.
+    pub typed: Times,
+    /// What the run plays in their place, and by what they were multiplied.
+    pub(super) times: Times,
+    pub(super) factor: u64,
     /// In order of time.
     pub events: Vec<(u64, PlannedEvent)>,
     /// How long A's job takes, and how long B's does.
@@ -42,8 +49,8 @@ pub struct RunPlan {
     lease_ms: u64,
     /// The ticks that are not played, because they lie between two that the same lock keeps out.
     pub(super) unplayed_tick_count: u64,
-    /// What the run shows if each move comes at its time. A busy machine can move one past the end of a lock.
-    pub(super) expected_findings: Findings,
+    /// What the plan expects the run to show. A suggestion is chosen by this, and then played like any other times.
+    pub expected_findings: Findings,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,10 +63,13 @@ pub enum PlannedEvent {
 }
 
 impl RunPlan {
-    pub fn new(case: TimesCase, times: Times) -> RunPlan {
+    pub fn new(case: TimesCase, typed: Times) -> RunPlan {
+        let (times, factor) = typed.scaled_for_run();
         let mut plan = RunPlan {
             case,
+            typed,
             times,
+            factor,
             events: Vec::new(),
             work_ms: [times.usual_ms; 2],
             first_lock_end_ms: 0,
@@ -70,11 +80,32 @@ impl RunPlan {
         };
         match case {
             TimesCase::LateTimer => plan.plan_late_timer(),
-            TimesCase::Ordinary => plan.plan_whole_run(times.usual_ms),
-            TimesCase::Slowest => plan.plan_whole_run(times.slowest_ms),
+            TimesCase::Ordinary => plan.plan_whole_run(times.late_ms + TIE_BREAK_MS, times.usual_ms),
+            TimesCase::Slowest => {
+                let start_ms = plan.first_tick_delay_ms(&[times.slowest_ms, plan.lock_held_ms(times.slowest_ms)]);
+                plan.plan_whole_run(start_ms, times.slowest_ms);
+            }
             TimesCase::Crash => plan.plan_crash(),
         }
         plan
+    }
+
+    pub fn title(&self) -> String {
+        let late = words(self.typed.late_ms);
+        match self.case {
+            TimesCase::Ordinary => format!("An ordinary run, whose first tick is {late} late"),
+            TimesCase::LateTimer => match self.renewed_run_ms() {
+                Some(ms) => format!("B’s timer is {late} late, and A’s run takes {}", words(ms)),
+                None => format!("B’s timer is {late} late, and A’s run ends at once"),
+            },
+            TimesCase::Slowest => "Your slowest run".to_owned(),
+            TimesCase::Crash => "A crashes before it pays".to_owned(),
+        }
+    }
+
+    /// The length of A's run before the late timer, unless that ends at once.
+    pub(super) fn renewed_run_ms(&self) -> Option<u64> {
+        (self.work_ms[0] != INSTANT_JOB_MS).then_some(self.work_ms[0] / self.factor)
     }
 
     /// The time of the first tick.
@@ -91,20 +122,32 @@ impl RunPlan {
 
     /// How long a run keeps the lock.
     fn lock_held_ms(&self, work_ms: u64) -> u64 {
-        let wanted_ms = work_ms.max(self.times.at_least_ms);
+        let wanted_ms = work_ms.max(self.times.minimum_after_ms(work_ms));
         if self.times.is_renewed { wanted_ms } else { wanted_ms.min(self.times.at_most_ms) }
     }
 
+    /// The run of A that frees the lock soonest. That is one that ends at once, unless a renewal drops the minimum.
+    fn worst_run_for_late_timer_ms(&self) -> u64 {
+        let Times { usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms, is_renewed, .. } = self.times;
+        let just_renewed_ms = (at_most_ms / 2 + 1).next_multiple_of(SECOND);
+        let frees_early = |ms: &u64| (just_renewed_ms..=slowest_ms.min(late_ms)).contains(ms);
+        let early = [usual_ms, just_renewed_ms].into_iter().find(frees_early);
+        early.filter(|_| is_renewed && at_least_ms > late_ms).unwrap_or(INSTANT_JOB_MS)
+    }
+
     fn plan_late_timer(&mut self) {
-        let Times { period_ms, late_ms, at_least_ms, .. } = self.times;
+        let Times { period_ms, late_ms, .. } = self.times;
+        self.work_ms = [self.worst_run_for_late_timer_ms(), INSTANT_JOB_MS];
+        self.first_lock_end_ms = self.lock_held_ms(self.work_ms[0]);
+
         // In production a tie goes either way, so B comes just after the lock has ended.
-        let late_ms = if late_ms == at_least_ms { late_ms + TIE_BREAK_MS } else { late_ms };
-        self.work_ms = [INSTANT_JOB_MS; 2];
-        self.first_lock_end_ms = self.lock_held_ms(INSTANT_JOB_MS);
+        let late_ms = if late_ms == self.first_lock_end_ms { late_ms + TIE_BREAK_MS } else { late_ms };
         let is_repeated = late_ms > self.first_lock_end_ms;
-        let last_free_ms = if is_repeated { late_ms + self.first_lock_end_ms } else { self.first_lock_end_ms };
+        let last_free_ms =
+            if is_repeated { late_ms + self.lock_held_ms(INSTANT_JOB_MS) } else { self.first_lock_end_ms };
+
         // A minimum that keeps the next tick out is the ordinary run's subject.
-        let tick_count = if last_free_ms + SECOND <= period_ms { DEFAULT_TICK_COUNT } else { 1 };
+        let tick_count = if last_free_ms + TIE_BREAK_MS <= period_ms { DEFAULT_TICK_COUNT } else { 1 };
         for due_ms in (0..tick_count).map(|tick| tick * period_ms) {
             self.events.extend([(due_ms, PlannedEvent::Tick("A")), (due_ms + late_ms, PlannedEvent::LateTick)]);
         }
@@ -112,8 +155,7 @@ impl RunPlan {
         self.end_ms = (tick_count - 1) * period_ms + late_ms.max(last_free_ms);
     }
 
-    fn plan_whole_run(&mut self, work_ms: u64) {
-        let start_ms = self.first_tick_delay_ms(&[work_ms, self.lock_held_ms(work_ms)]);
+    fn plan_whole_run(&mut self, start_ms: u64, work_ms: u64) {
         self.events.push((start_ms, PlannedEvent::Tick("A")));
         self.work_ms[0] = work_ms;
         self.first_lock_end_ms = start_ms + self.lock_held_ms(work_ms);
@@ -179,8 +221,15 @@ impl RunPlan {
 
     /// Says what the run does not play as it would be, and what a very long minimum is good for.
     pub fn notes(&self) -> Vec<String> {
-        let Times { period_ms, at_least_ms, .. } = self.times;
+        let Times { period_ms, at_least_ms, .. } = self.typed;
         let mut notes = Vec::new();
+        if self.factor > 1 {
+            notes
+                .push(format!("The run plays all your times {} times as long, and so does its timeline.", self.factor));
+        }
+        if self.times.all_ms() != self.typed.all_ms().map(|ms| ms * self.factor) {
+            notes.push("The run rounds the times up to whole seconds.".to_owned());
+        }
         if self.case == TimesCase::LateTimer && (period_ms * 3 / 4..period_ms).contains(&at_least_ms) {
             notes.push(format!(
                 "A minimum of almost the period is for timers that are far apart, as with `fixedRate` or wrong clocks: runs \
@@ -204,7 +253,7 @@ impl RunPlan {
             notes.push(format!(
                 "A run plays at most {MAX_RENEWALS} renewals, so {lease_owner} a lease of {} here. That changes \
                  nothing as long as every renewal arrives.",
-                words(self.lease_ms)
+                words(self.lease_ms / self.factor)
             ));
         }
         notes
@@ -230,11 +279,12 @@ impl RunPlan {
             work_ms: self.work_ms[1],
             handler: Handler::Stubborn,
             renew: self.times.is_renewed,
-            renews_at_half: self.times.is_renewed,
+            renews_like_shedlock: self.times.is_renewed,
             gated: Gated::No,
             store_timeout_ms: Setup::by_hand().store_timeout_ms,
             replica: [("A".to_owned(), setup_of_a)].into(),
-            start_time: Some(format!("2027-01-15T02:00:{:02}.{:03}Z", start_ms / SECOND, start_ms % SECOND)),
+            start_time: DateTime::from_timestamp_millis(FIRST_TICK_MS + start_ms.cast_signed())
+                .map(|time| time.to_rfc3339()),
             schedules: vec![Schedule::new(SCHEDULE, CRON)],
             ..Setup::default()
         };
@@ -270,8 +320,7 @@ impl RunPlan {
 
     fn pass_time(&self, mut now_ms: u64, until_ms: u64, actions: &mut Vec<Action>) {
         while now_ms < until_ms {
-            let max_step_ms =
-                self.renewed_lease_ms(now_ms).map_or(DAY, |lease_ms| DAY.min(MAX_LEASES_PER_STEP * lease_ms));
+            let max_step_ms = self.renewed_lease_ms(now_ms).map_or(u64::MAX, |lease_ms| MAX_LEASES_PER_STEP * lease_ms);
             let ms = max_step_ms.min(until_ms - now_ms);
             actions.push(Action::PassTime { ms });
             now_ms += ms;

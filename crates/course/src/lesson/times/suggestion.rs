@@ -1,11 +1,18 @@
-//! Lock times that suit a job: a minimum between the latest timer and the next tick, and a lease between the slowest run
-//! and the next tick. Where no fixed lease fits between those two, the lease is renewed.
+//! The lock times that suit a job. The page of lock times and the guide both take them from here, for all languages.
+//!
+//! The minimum lies between the latest timer and the next tick. The lease is short, so that a crash costs little, and is
+//! renewed if a run could outlast it.
 
 use super::duration::words;
-use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times, slightly_less_than, ticks};
+use super::{
+    Findings, HOUR, MINUTE, RunPlan, SECOND, SHORTEST_RENEWED_MS, Times, TimesCase, TimesField, slightly_less_than,
+    ticks,
+};
 
-/// A lock that ends this long before the next tick leaves room for a first tick that is a moment late.
-const MIN_GAP_BEFORE_TICK_MS: u64 = 2 * SECOND;
+/// The minimum of a job that has room for it. It also covers a pause or a slow start, which nobody has measured.
+const WIDE_MINIMUM_MS: u64 = 5 * MINUTE;
+const DONE_MARK_ADVICE: &str =
+    "A done mark covers both, because it remembers which tick is paid. The guide’s code has one.";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suggestion {
@@ -17,101 +24,171 @@ pub struct Suggestion {
 }
 
 impl Suggestion {
-    /// Reads only the job's four times.
-    pub fn for_job(job: Times) -> Suggestion {
-        let (at_least_ms, at_least_reason) = suggest_at_least(&job);
-        let max_fixed_lease_ms = slightly_less_than(job.period_ms).max(at_least_ms);
-        let at_most_ms = rounded_up(3 * job.slowest_ms).max(at_least_ms).min(max_fixed_lease_ms).min(DAY);
-        let fixed = Times { at_least_ms, at_most_ms, is_renewed: false, ..job };
-        if job.slowest_ms < max_fixed_lease_ms {
-            return Suggestion {
-                times: fixed,
-                reasons: vec![at_least_reason, explain_fixed_lease(&fixed)],
-                fixed: None,
-            };
+    /// Reads only the four times of `job`. `present` is the same job with the lock that it has now.
+    pub fn new(job: Times, present: Option<Times>) -> Suggestion {
+        let at_least_ms = minimum_ms(&job, present);
+        let mut times = with_lease(Times { at_least_ms, ..job });
+
+        let mut trade_off = None;
+        if let Some(present) = present {
+            let (losses, gains) = (losses(&present, &times), gains(&present, &times));
+            if !losses.is_empty() && gains.is_empty() {
+                let reason = "Your lock times stay as they are, because ours would do no better, and skip more ticks.";
+                let reasons = [reason.to_owned()].into_iter().chain(no_minimum_fits(&present)).collect();
+                return Suggestion { times: present, reasons, fixed: None };
+            }
+            if !losses.is_empty() {
+                let [losses, gains] = [losses, gains].map(|parts| parts.join(", and "));
+                trade_off = Some(format!("Compared with your times, {losses}. In return, {gains}."));
+            }
         }
-        // With twice the minimum, no renewed run ends before the minimum does.
-        let at_most_ms = (2 * at_least_ms).max(MINUTE.min(max_fixed_lease_ms)).clamp(SHORTEST_RENEWED_MS, DAY);
-        let times = Times { at_most_ms, is_renewed: true, ..fixed };
-        let fixed = Times { at_most_ms: rounded_up(job.slowest_ms * 3 / 2).max(at_least_ms).min(DAY), ..fixed };
-        Suggestion { times, reasons: vec![at_least_reason, explain_renewed_lease(&times, &fixed)], fixed: Some(fixed) }
+
+        times.at_most_ms = times.at_most_ms.min(TimesField::AtMost.max_ms());
+        let fixed = times.is_renewed.then(|| fixed_lease(&times));
+        let lease_reason = if times.is_renewed { explain_renewed_lease(&times) } else { explain_fixed_lease(&times) };
+        let reasons = [explain_minimum(&times), lease_reason].into_iter().chain(trade_off).collect();
+        Suggestion { times, reasons, fixed }
     }
 }
 
-/// Returns a value for `lockAtLeastFor` in milliseconds, and the reason for it.
-fn suggest_at_least(job: &Times) -> (u64, String) {
-    let late = words(job.late_ms);
-    let halfway_ms = job.late_ms.midpoint(job.period_ms) / SECOND * SECOND;
-    let ms = rounded_up(2 * job.late_ms).min(halfway_ms).min(job.period_ms - MIN_GAP_BEFORE_TICK_MS).min(DAY);
-    let reason = if ms > job.late_ms {
-        format!(
-            "`lockAtLeastFor` is {}, which outlasts a timer that is {late} late and still ends before the next tick.",
-            words(ms)
-        )
-    } else if ms == DAY {
-        format!(
-            "`lockAtLeastFor` would have to be longer than {late}, but the lab supports at most one day. With a cron \
-             schedule, timers are only seconds apart."
-        )
-    } else {
-        format!(
-            "No `lockAtLeastFor` outlasts a timer that is {late} late and safely ends before the next tick. With a cron schedule, timers are much closer together."
-        )
+fn minimum_ms(job: &Times, present: Option<Times>) -> u64 {
+    let step_ms = job.step_ms();
+    let above_late_ms = job.late_ms.next_multiple_of(step_ms) + step_ms;
+
+    // Paying twice is the worse of the two harms.
+    if !job.with_minimum(above_late_ms).minimum_passes() {
+        let halfway_ms = job.late_ms.midpoint(job.period_ms) / step_ms * step_ms;
+        return halfway_ms.max(above_late_ms).min(job.period_ms);
+    }
+
+    // Half the period is as far from the late timer as from the next tick.
+    let half_ms = job.shortest_period_ms() / 2 / step_ms * step_ms;
+    let wide_ms = rounded_down(job.period_ms / 4, step_ms).min(WIDE_MINIMUM_MS);
+    let ms = rounded_up(2 * job.late_ms, step_ms).max(wide_ms).min(half_ms).max(above_late_ms);
+
+    present.filter(Times::minimum_passes).map_or(ms, |present| ms.max(present.at_least_ms))
+}
+
+/// Gives a job with a minimum the first lease that keeps no tick out after a crash.
+fn with_lease(job: Times) -> Times {
+    let lease = |at_most_ms, is_renewed| Times { at_most_ms, is_renewed, ..job };
+    let within_period_ms = slightly_less_than(job.period_ms).max(job.at_least_ms);
+    let short_ms = (2 * job.at_least_ms).max(MINUTE).min(within_period_ms);
+    if 3 * job.slowest_ms <= short_ms {
+        return lease(short_ms, false);
+    }
+
+    // With twice the minimum, no renewed run ends before the minimum does.
+    let shortest_renewed_ms = (2 * job.at_least_ms).max(SHORTEST_RENEWED_MS);
+    let renewed = [lease(short_ms.max(shortest_renewed_ms), true), lease(shortest_renewed_ms, true)];
+    if let Some(times) = renewed.into_iter().find(|times| forecast(TimesCase::Crash, times).skipped == 0) {
+        return times;
+    }
+
+    let fixed = lease(rounded_up(3 * job.slowest_ms, job.step_ms()).clamp(short_ms, within_period_ms), false);
+    if fixed.at_most_ms > job.slowest_ms { fixed } else { lease(shortest_renewed_ms, true) }
+}
+
+fn fixed_lease(times: &Times) -> Times {
+    let step_ms = times.step_ms();
+    let within_period_ms = slightly_less_than(times.period_ms);
+    let at_most_ms = rounded_up(3 * times.slowest_ms, step_ms)
+        .min(within_period_ms)
+        .max(rounded_up(times.slowest_ms * 3 / 2, step_ms));
+    Times { at_most_ms: at_most_ms.max(times.at_least_ms), is_renewed: false, ..*times }
+}
+
+fn forecast(case: TimesCase, times: &Times) -> Findings {
+    RunPlan::new(case, *times).expected_findings
+}
+
+/// The runs that go worse with the new times.
+fn losses(old: &Times, new: &Times) -> Vec<String> {
+    let loss = |(case, run): (TimesCase, &str)| {
+        let more = forecast(case, new).skipped.saturating_sub(forecast(case, old).skipped);
+        (more > 0).then(|| format!("{run} keeps {} out", ticks(more, "more ")))
     };
-    (ms, reason)
+    let runs = [
+        (TimesCase::Ordinary, "a late start"),
+        (TimesCase::Slowest, "your slowest run"),
+        (TimesCase::Crash, "a crash"),
+    ];
+    runs.into_iter().filter_map(loss).collect()
+}
+
+fn gains(old: &Times, new: &Times) -> Vec<String> {
+    let pays_twice = |times| forecast(TimesCase::LateTimer, times).paid_twice > 0;
+    let outlasts_lock = |times: &Times| !times.is_renewed && times.slowest_ms >= times.at_most_ms;
+    let gains = [
+        (pays_twice(old) && !pays_twice(new), "a late timer no longer pays twice"),
+        (outlasts_lock(old) && !outlasts_lock(new), "no run outlasts its lock, so none can overlap the next"),
+    ];
+    gains.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text.to_owned()).collect()
+}
+
+fn explain_minimum(times: &Times) -> String {
+    let [at_least, late] = [times.at_least_ms, times.late_ms].map(words);
+    match no_minimum_fits(times) {
+        Some(reason) => format!("`lockAtLeastFor` is {at_least}, so a late start can cost the next tick. {reason}"),
+        None => format!(
+            "`lockAtLeastFor` is {at_least}. That outlasts a timer that is {late} late, and ends before the next tick \
+             even if the late timer gets the lock."
+        ),
+    }
+}
+
+fn no_minimum_fits(times: &Times) -> Option<String> {
+    (!times.with_minimum(minimum_ms(times, None)).minimum_passes()).then(|| {
+        format!(
+            "No minimum both outlasts a timer that is {} late and frees the lock for the next tick. {DONE_MARK_ADVICE}",
+            words(times.late_ms)
+        )
+    })
 }
 
 fn explain_fixed_lease(times: &Times) -> String {
     let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(words);
-    if times.at_most_ms <= times.slowest_ms {
-        return format!(
-            "`lockAtMostFor` should be well above your slowest run of {slowest}, but the lab supports at most one \
-             day."
-        );
-    }
-    let mut reason = format!(
-        "`lockAtMostFor` is {at_most}, which covers your slowest run of {slowest}, and frees the lock before the next tick \
-         after a crash."
-    );
+    let mut reason = format!("`lockAtMostFor` is {at_most}, which covers your slowest run of {slowest}");
+    reason += match forecast(TimesCase::Crash, times).skipped {
+        0 => ", and frees the lock before the next tick after a crash.",
+        _ => ". It can’t be shorter than the minimum, so a crash can cost the next tick too.",
+    };
     if times.at_most_ms < 2 * times.slowest_ms {
-        reason += match times.at_most_ms {
-            DAY => " The lab supports at most one day, but you should leave a bigger margin.",
-            _ => " That leaves little margin, so renew the lock if a run could ever be slower.",
-        };
+        reason += " That leaves little margin, so renew the lock if a run could ever be slower.";
     }
     reason
 }
 
-fn explain_renewed_lease(times: &Times, fixed: &Times) -> String {
-    let [at_most, slowest, period, fixed_lease] =
-        [times.at_most_ms, times.slowest_ms, times.period_ms, fixed.at_most_ms].map(words);
+fn explain_renewed_lease(times: &Times) -> String {
+    let at_most = words(times.at_most_ms);
     let mut reason = format!(
-        "No fixed lease suits both your slowest run and a crash: it would have to be well above {slowest}, and below the \
-         period of {period}."
+        "`lockAtMostFor` is {at_most}, and is renewed. So the lock lasts as long as the run does, however slow, and ends \
+         at most {at_most} after a crash."
     );
-    let ticks_lost_in_crash = fixed.at_most_ms / times.period_ms;
-    if ticks_lost_in_crash > 0 {
-        reason +=
-            &format!(" With a fixed lease of {fixed_lease}, a crash costs {}.", ticks(ticks_lost_in_crash, "more "));
-    }
-    reason += &format!(
-        " A renewed lease of {at_most} lasts as long as the run does, and ends at most {at_most} after a crash."
-    );
-    if times.at_most_ms + MIN_GAP_BEFORE_TICK_MS > times.period_ms {
+    if forecast(TimesCase::Crash, times).skipped > 0 {
         reason += match times.at_most_ms {
             SHORTEST_RENEWED_MS => " ShedLock can’t renew a shorter lease",
             _ => " With less than twice the minimum, ShedLock could free the lock early",
         };
         reason += ", so a crash still costs more than its own tick.";
     }
-    if times.slowest_ms + MIN_GAP_BEFORE_TICK_MS > times.period_ms {
-        reason += " A tick that comes during a run is skipped, because the runs would overlap otherwise.";
+    if forecast(TimesCase::Slowest, times).skipped > 0 {
+        reason += " A tick that comes while the lock is taken is skipped, because the runs would overlap otherwise.";
     }
     reason
 }
 
-/// The next value that somebody would write into an annotation.
-fn rounded_up(ms: u64) -> u64 {
-    let steps = [(3 * HOUR, HOUR), (HOUR, 30 * MINUTE), (10 * MINUTE, 5 * MINUTE), (MINUTE, MINUTE), (0, 5 * SECOND)];
-    ms.next_multiple_of(steps.into_iter().find(|(from_ms, _)| ms >= *from_ms).map_or(SECOND, |(_, step_ms)| step_ms))
+/// The distance between the values that somebody would write into an annotation, at this length.
+fn round_step_ms(ms: u64, finest_ms: u64) -> u64 {
+    let steps =
+        [(3 * HOUR, HOUR), (HOUR, 30 * MINUTE), (10 * MINUTE, 5 * MINUTE), (MINUTE, MINUTE), (5 * SECOND, 5 * SECOND)];
+    steps.into_iter().find(|(from_ms, _)| ms >= *from_ms).map_or(finest_ms, |(_, step_ms)| step_ms)
+}
+
+fn rounded_up(ms: u64, finest_ms: u64) -> u64 {
+    ms.next_multiple_of(round_step_ms(ms, finest_ms))
+}
+
+fn rounded_down(ms: u64, finest_ms: u64) -> u64 {
+    ms - ms % round_step_ms(ms, finest_ms)
 }

@@ -1,4 +1,7 @@
-use domain::action::Action;
+use domain::event::{Event, Kind, Source};
+use domain::ids::Slot;
+use domain::judge::Verdict;
+use domain::outcome::TickResult;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -39,6 +42,10 @@ fn lengths_of_time_are_read_as_people_type_them() {
         ("“PT30S”\r\n", 30),
         ("10\u{a0}min", 600),
         ("0", 0),
+        ("daily", 86_400),
+        ("@Weekly", 604_800),
+        ("monthly", 28 * 86_400),
+        ("1 month", 28 * 86_400),
     ];
     for (text, seconds) in lengths {
         assert_eq!(read(text), Ok(seconds * SECOND), "{text}");
@@ -66,13 +73,9 @@ fn a_value_that_cannot_be_played_gets_its_reason_at_its_field() {
         ("at_least=0 at_most=29s renew=on", TimesField::AtMost, "shorter than 30 s"),
         ("at_most=-1m", TimesField::AtMost, "ShedLock refuses a negative"),
         ("at_most=30000", TimesField::AtMost, "as milliseconds"),
-        ("at_most=25h", TimesField::AtMost, "from 1 s to 1 day"),
-        ("at_most=9999999999999d", TimesField::AtMost, "from 1 s to 1 day"),
-        ("at_least=500ms", TimesField::AtLeast, "write 1 s"),
-        ("period=9s", TimesField::Period, "from 10 s to 7 days"),
-        ("period=30d", TimesField::Period, "`7 days` for any longer period"),
-        ("period=1month", TimesField::Period, "`7 days` for any longer period"),
-        ("at_most=1year", TimesField::AtMost, "from 1 s to 1 day"),
+        ("at_most=9999999999999d", TimesField::AtMost, "to 62 days"),
+        ("period=900ms", TimesField::Period, "from 1 s to 31 days"),
+        ("period=1year", TimesField::Period, "from 1 s to 31 days"),
         ("slowest=1m", TimesField::Slowest, "3 min"),
         ("late=15m", TimesField::Late, "below 15 min"),
     ] {
@@ -88,6 +91,8 @@ fn the_code_has_one_unit_for_each_time() {
     let annotation = code::annotation(&renewed);
     assert!(annotation.contains(r#"lockAtLeastFor = "90s", lockAtMostFor = "90m""#), "{annotation}");
     assert!(annotation.contains("KeepAliveLockProvider") && !code::annotation(&Times::default()).contains("KeepAlive"));
+    assert!(code::renewal_files(&renewed)[0].text.contains("new KeepAliveLockProvider("));
+    assert!(code::renewal_files(&Times::default()).is_empty());
     let key = code::redis_key(&renewed);
     assert!(["NX PX 5400000", "every 45 min", "90000 ms"].iter().all(|part| key.contains(part)), "{key}");
 }
@@ -119,40 +124,93 @@ fn the_sentence_names_the_number_behind_the_result() {
 }
 
 #[test]
-fn the_early_release_is_named_only_where_a_renewed_run_can_end_before_the_minimum() {
-    let says = |changes: &str| times(&format!("usual=1s at_most=30s {changes}")).early_release();
-    assert!(says("slowest=17s at_least=28s renew=on").unwrap().contains("between 15 s and 28 s"));
-    for harmless in
-        ["slowest=17s at_least=28s", "slowest=15s at_least=28s renew=on", "slowest=1h at_least=15s renew=on"]
-    {
-        assert_eq!(says(harmless), None, "{harmless}");
+fn the_late_timer_follows_a_renewed_run_where_that_frees_the_lock_early() {
+    let plan = |changes: &str| {
+        RunPlan::new(TimesCase::LateTimer, times(&format!("period=1m usual=1s late=23s at_most=30s {changes}")))
+    };
+    let early = plan("slowest=18s at_least=30s renew=on");
+    assert!(early.title().ends_with("A’s run takes 16 s") && early.expected_findings.paid_twice > 0, "{early:?}");
+    assert!(early.cause(early.expected_findings).contains("drops the minimum of 30 s"));
+
+    for harmless in ["slowest=18s at_least=30s", "slowest=15s at_least=30s renew=on"] {
+        assert_eq!(plan(harmless).expected_findings.paid_twice, 0, "{harmless}");
     }
 }
 
 #[test]
-fn a_fixed_lease_is_suggested_where_one_suits_and_renewal_where_none_does() {
-    let suggested = |changes| {
-        let Suggestion { times, fixed, .. } = Suggestion::for_job(times(changes));
-        (
-            for_shedlock(times.at_least_ms),
-            for_shedlock(times.at_most_ms),
-            fixed.map(|fixed| for_shedlock(fixed.at_most_ms)),
-        )
+fn a_lock_that_is_free_at_once_is_not_said_to_keep_the_next_tick_out() {
+    let times = times("period=30s usual=2s slowest=5s late=29s at_least=0s at_most=20s");
+    assert_eq!(RunPlan::new(TimesCase::LateTimer, times).notes(), Vec::<String>::new());
+}
+
+#[test]
+fn short_times_are_scaled_or_rounded_and_the_run_says_so() {
+    for (changes, factor, note) in [
+        ("period=1s usual=200ms slowest=1s late=100ms at_least=500ms at_most=1s", 10, "10 times as long"),
+        ("usual=400ms", 1, "up to whole seconds"),
+        ("late=300ms at_least=500ms", 10, "10 times as long"),
+    ] {
+        let plan = RunPlan::new(TimesCase::LateTimer, times(changes));
+        assert!(plan.factor == factor && plan.notes()[0].contains(note), "{plan:?}");
+        assert_eq!(plan.expected_findings.paid_twice, 0, "{changes}");
+    }
+}
+
+#[test]
+fn a_minimum_that_does_not_fit_into_the_shortest_day_gets_a_warning() {
+    assert!(times("period=daily at_least=23h at_most=23h").short_day_warning().unwrap().contains("only 23 h"));
+    assert_eq!(times("period=daily at_least=22h at_most=23h").short_day_warning(), None);
+    assert_eq!(times("period=15m at_least=14m").short_day_warning(), None);
+}
+
+#[test]
+fn an_unexpected_run_is_discarded_only_if_its_timestamps_are_late() {
+    let plan = RunPlan::new(TimesCase::LateTimer, times("late=30s"));
+    let slot = Slot { schedule: "job".to_owned(), fire_ms: 0 };
+    let tick = Kind::SlotFired { slot: slot.clone(), lock: "job".into(), to: Vec::new() };
+    let unpaid = TickResult { slot, outcome: None, notes: [].into(), payments: Vec::new(), is_over: true };
+    let verdict = Verdict { ticks: vec![unpaid], ..Verdict::default() };
+
+    let findings = |skipped_ms, real_ms: u64| {
+        let kinds = [(0, tick.clone()), (10, Kind::TimeRepeated { ms: skipped_ms }), (real_ms, tick.clone())];
+        let event = |(ms, kind)| Event { seq: 0, at_us: ms * 1000, until_us: None, source: Source::Runner, kind };
+        plan.findings(&kinds.map(event), &verdict)
     };
-    assert_eq!(suggested("period=1d usual=5s slowest=1m"), ("1m".into(), "3m".into(), None));
-    assert_eq!(suggested("slowest=10m"), ("1m".into(), "14m".into(), None));
-    assert_eq!(suggested("slowest=5m late=13m"), ("14m".into(), "14m".into(), None));
+    assert!(findings(29_990, 20).is_some_and(|findings| findings.is_first_lost));
+    assert_eq!(findings(30_400, 20), None, "the tick came late");
+    assert_eq!(findings(29_500, 500), None, "the run stood still");
+}
+
+#[test]
+fn the_suggested_times_leave_wide_margins_and_renew_a_long_run() {
+    let suggested = |changes| {
+        let Times { at_least_ms, at_most_ms, is_renewed, .. } = Suggestion::new(times(changes), None).times;
+        format!("{} {} {is_renewed}", for_shedlock(at_least_ms), for_shedlock(at_most_ms))
+    };
+    assert_eq!(suggested("period=1d usual=5s slowest=10s late=5s"), "5m 10m false");
+    assert_eq!(suggested("period=1d usual=5m slowest=40m late=5s"), "5m 10m true");
+    assert_eq!(suggested("period=1m usual=12s slowest=1m late=2s"), "15s 55s true");
+    assert_eq!(suggested("period=1s usual=100ms slowest=200ms late=100ms"), "200ms 700ms false");
+    assert_eq!(suggested(""), "3m 6m true");
     assert_eq!([10, 60, 900].map(|seconds| interval_late_ms(seconds * SECOND) / SECOND), [7, 50, 780]);
-    assert_eq!(suggested(""), ("1m".into(), "2m".into(), Some("30m".into())));
-    assert!(Suggestion::for_job(Times::default()).reasons[1].starts_with("No fixed lease suits both"));
+}
+
+#[test]
+fn a_timer_that_no_minimum_covers_leads_to_the_done_mark() {
+    let job = times("period=1m usual=5s slowest=10s late=30s");
+    let Suggestion { times, reasons, .. } = Suggestion::new(job, None);
+    assert!(reasons[0].contains("can cost the next tick") && reasons[0].contains("done mark"), "{reasons:?}");
+    assert_eq!(RunPlan::new(TimesCase::Ordinary, times).expected_findings.skipped, 1);
 }
 
 /// Often a slider's value or one second off it, because those are the values that tie.
 fn any_times() -> impl Strategy<Value = Times> {
     let value = |field: TimesField| {
-        (proptest::sample::select(field.slider_values_ms()), prop_oneof![3 => Just(0), 1 => 0..3 * SECOND]).prop_map(
-            move |(ms, less_ms)| (ms.saturating_sub(less_ms) / SECOND * SECOND).max(field.slider_values_ms()[0]),
-        )
+        let less_ms = prop_oneof![6 => Just(0), 2 => (0..3_u64).prop_map(|count| count * SECOND), 1 => 0..SECOND];
+        (proptest::sample::select(field.slider_values_ms()), less_ms).prop_map(move |(ms, less_ms)| {
+            let shorter_ms = ms.saturating_sub(less_ms);
+            if field.read(&words(shorter_ms)).is_ok() { shorter_ms } else { ms }
+        })
     };
     (TimesField::ALL.map(value), any::<bool>()).prop_map(
         |([period_ms, one, other, late_ms, lock, other_lock], renews)| {
@@ -161,7 +219,7 @@ fn any_times() -> impl Strategy<Value = Times> {
                 period_ms,
                 usual_ms: one.min(other),
                 slowest_ms: one.max(other),
-                late_ms: late_ms.min(period_ms - SECOND),
+                late_ms: if late_ms < period_ms { late_ms } else { period_ms * 9 / 10 },
                 at_least_ms: lock.min(other_lock),
                 at_most_ms,
                 is_renewed: renews && at_most_ms >= SHORTEST_RENEWED_MS,
@@ -195,8 +253,6 @@ proptest! {
             prop_assert!(plan.case == TimesCase::LateTimer || ticks.last() > Some(&plan.first_lock_end_ms), "{plan:?}");
             let scenario = plan.scenario();
             prop_assert!(scenario.steps.len() < 150 && scenario.setup.check_minimum().is_ok(), "{plan:?}");
-            let passes = scenario.steps.iter().filter_map(|step| if let Action::PassTime { ms } = step.action { Some(ms) } else { None });
-            prop_assert!(passes.max() <= Some(DAY));
             if times.is_renewed && plan.case != TimesCase::LateTimer {
                 let renewals = |replica, work_ms: u64| work_ms / (scenario.setup.of_replica(replica).lease_ms / 2);
                 let of_a = if plan.case == TimesCase::Crash { plan.events[1].0 - ticks[0] } else { plan.work_ms[0] };
@@ -207,18 +263,28 @@ proptest! {
     }
 
     #[test]
-    fn suggested_times_do_what_their_reasons_say(job in any_times()) {
-        let Suggestion { times, reasons, fixed } = Suggestion::for_job(job);
+    fn suggested_times_keep_the_rules(present in any_times(), is_known in any::<bool>()) {
+        let Suggestion { times, reasons, fixed } = Suggestion::new(present, is_known.then_some(present));
+        let said = reasons.join(" ");
+        let runs = |times| TimesCase::ALL.map(|case| RunPlan::new(case, times).expected_findings);
+        let [ordinary, late, slowest, crash] = runs(times);
+
+        // The form refuses whatever makes ShedLock throw.
         prop_assert_eq!(TimesForm::from(times).read(), Ok(times));
-        prop_assert!(fixed.is_none_or(|fixed| TimesForm::from(fixed).read().is_ok()));
-        let [ordinary, late, slowest, crash] = TimesCase::ALL.map(|case| RunPlan::new(case, times).expected_findings);
-        prop_assert!(!ordinary.overlaps && !slowest.overlaps);
-        prop_assert_eq!(late.paid_twice == 0, reasons[0].contains("which outlasts"), "{}", reasons[0]);
-        prop_assert_eq!(slowest.skipped > 0, reasons[1].contains("is skipped"), "{}", reasons[1]);
-        prop_assert!(times.early_release().is_none() || times.at_most_ms == DAY);
-        prop_assert_eq!(times.at_most_ms > times.slowest_ms && !times.is_renewed, reasons[1].contains("which covers"));
-        if !times.is_renewed {
-            prop_assert_eq!((ordinary.skipped, crash.skipped), (0, 0));
+        prop_assert!(fixed.is_none_or(|fixed| TimesForm::from(fixed).read().is_ok() && fixed.at_most_ms > fixed.slowest_ms));
+        prop_assert_eq!(code::renewal_files(&times).is_empty(), !times.is_renewed);
+
+        prop_assert!(times.is_renewed || times.at_most_ms > times.slowest_ms, "{times:?}");
+        prop_assert!(!ordinary.overlaps && !slowest.overlaps && late.paid_twice == 0, "{times:?}: {said}");
+        if times != present {
+            prop_assert_eq!(times.minimum_passes(), !said.contains("done mark"), "{:?}: {}", times, said);
+            prop_assert_eq!(crash.skipped > 0, reasons[1].contains("a crash can cost") || reasons[1].contains("a crash still"));
+        }
+
+        if is_known {
+            prop_assert!(!present.minimum_passes() || times.at_least_ms >= present.at_least_ms, "{times:?}");
+            let is_worse = runs(times).iter().zip(runs(present)).any(|(new, old)| new.skipped > old.skipped);
+            prop_assert_eq!(is_worse, said.contains("In return, "), "{:?}: {}", times, said);
         }
     }
 }
