@@ -1,14 +1,12 @@
-"""Plays three settings of /lesson/times on real ShedLock, in real time, and expects the page's results.
+"""Plays some settings of /lesson/times on real ShedLock, in real time, and expects the page's results.
 
-Both replicas get every tick here, and nothing is taken from the page's scripts but its annotation.
+Both replicas get every tick here, and nothing is taken from the page's scripts but its annotation and titles.
 """
 
 import argparse
 import json
-import os
 import re
 import shutil
-import signal
 import sys
 import tempfile
 import time
@@ -19,11 +17,12 @@ from pathlib import Path
 from typing import Any
 from urllib.request import urlopen
 
-from processes import free_port, running, until
+from processes import running, served_lab, until
 from programs import EXAMPLES, libraries, output
 from stores import postgres_program, postgres_server
 
-# The first tick is this late, and the replica that wakes second is this far behind the other.
+# The first tick of the slowest run and of the crash is this late, and
+# the replica that wakes second is this far behind the other.
 FIRST_TICK_MS = 1500
 BEHIND_MS = 700
 CASES = ["ordinary", "late-timer", "slowest", "crash"]
@@ -53,6 +52,8 @@ SETTINGS = [
     Setting("short_lock", period=10, usual=2, slowest=14, late=3, at_least=0, at_most=6),
     # A crashes after 12 s, so a renewal after a third of the lease would cost the next tick.
     Setting("renewed", period=35, usual=24, slowest=40, late=3, at_least=6, at_most=30, renew=True),
+    Setting("late_timer_wins", period=60, usual=5, slowest=10, late=30, at_least=45, at_most=45),
+    Setting("early_release", period=60, usual=18, slowest=18, late=23, at_least=30, at_most=30, renew=True),
 ]
 
 
@@ -64,23 +65,18 @@ class Event:
 
 
 def pages(aegis: Path, folder: Path) -> list[dict[str, Any]]:
-    port = free_port()
-    log = folder / "aegis.log"
-    command: list[str | Path] = [aegis, "serve", "--port", str(port), "--data-dir", folder / "data"]
-    site = {name: os.environ[name] for name in ["AEGIS_SITE"] if name in os.environ}
     found: list[dict[str, Any]] = []
 
-    def has_results(setting: Setting) -> bool:
-        with urlopen(f"http://localhost:{port}/api/lesson/times?{setting.query}&wait_for=all", timeout=60) as answer:
+    def has_results(url: str, setting: Setting) -> bool:
+        with urlopen(f"{url}/api/lesson/times?{setting.query}&wait_for=all", timeout=60) as answer:
             page = json.load(answer)
         if is_whole := all(isinstance(run["status"], dict) and "measured" in run["status"] for run in page["runs"]):
             found.append(page)
         return is_whole
 
-    with running(command, log, site, stop=signal.SIGTERM):
-        until("the lab", lambda: "Aegis is at" in log.read_text())
+    with served_lab(aegis, folder) as url:
         for setting in SETTINGS:
-            until(f"the page for {setting.name}", partial(has_results, setting))
+            until(f"the page for {setting.name}", partial(has_results, url, setting))
     return found
 
 
@@ -92,10 +88,11 @@ def build(folder: Path) -> list[str]:
     return ["java", "-Xmx64m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, "com.example.times.TimesReplica"]
 
 
-def start(setting: Setting, annotation: str, java: list[str], port: int, folder: Path, stack: ExitStack) -> None:
+def start(setting: Setting, page: dict[str, Any], java: list[str], port: int, folder: Path, stack: ExitStack) -> None:
     database = ["-h127.0.0.1", f"-p{port}", "-Ulab", setting.name]
     output(postgres_program("createdb"), *database)
     output(postgres_program("psql"), "-Xq", *database, "-f", EXAMPLES / "shedlock/schema.sql")
+    annotation = page["code"]["annotation"]
     at_least, at_most = re.findall(r'For = "(.+?)"', annotation)
     variables = {
         "JDBC_DATABASE_URL": f"jdbc:postgresql://127.0.0.1:{port}/{setting.name}?user=lab&sslmode=disable",
@@ -107,9 +104,20 @@ def start(setting: Setting, annotation: str, java: list[str], port: int, folder:
     usual, slowest, late = setting.usual * 1000, setting.slowest * 1000, setting.late * 1000
     of_a = f"{FIRST_TICK_MS},{BEHIND_MS}"
     of_b = f"{FIRST_TICK_MS + BEHIND_MS},0,{usual},{usual}"
+    # The title says so if the run before the late timer does not end at once.
+    first_run = sum(1000 * int(seconds) for seconds in re.findall(r"run takes (\d+) s", page["runs"][1]["title"]))
     replicas = {
-        "A": [f"ordinary,{of_a},{usual},{usual}", f"slowest,{of_a},{slowest},{usual}", "late-timer,0,0,0,0"],
-        "B": [f"ordinary,{of_b}", f"slowest,{of_b}", f"crash,{of_b}", f"late-timer,{late},{late},0,0"],
+        "A": [
+            f"ordinary,{late + 500},{BEHIND_MS},{usual},{usual}",
+            f"slowest,{of_a},{slowest},{usual}",
+            f"late-timer,0,0,{first_run},0",
+        ],
+        "B": [
+            f"ordinary,{late + 500 + BEHIND_MS},0,{usual},{usual}",
+            f"slowest,{of_b}",
+            f"crash,{of_b}",
+            f"late-timer,{late},{late},0,0",
+        ],
         "crashing": [f"crash,{of_a},{usual},{usual}"],
     }
     for name, jobs in replicas.items():
@@ -156,7 +164,7 @@ def main() -> int:
         java = build(folder)
         port = stack.enter_context(postgres_server(folder / "postgres"))
         for setting, page in zip(SETTINGS, expected, strict=True):
-            start(setting, page["code"]["annotation"], java, port, folder, stack)
+            start(setting, page, java, port, folder, stack)
         until("all replicas", lambda: all("ready\n" in log.read_text() for log in folder.glob("*-*.log")))
         (folder / "start.new").write_text(str(int(time.time() * 1000) + 1000))
         (folder / "start.new").rename(folder / "start")

@@ -3,7 +3,6 @@
 from pathlib import Path
 
 from lab import Lab
-from processes import until
 from programs import EXAMPLES, Language, Program, Recipe, compile_java, jars
 from shedlock import store
 from stores import Redis
@@ -29,10 +28,7 @@ def build(folder: Path) -> Program:
             name = file.name.replace("SettleInvoices", own_class)
             assert sources.setdefault(name, text) == text, f"{recipe} has another {name}"
 
-    plain = PLAIN_JOB.read_text()
-    for placeholder, value in {"CRON": "* * * * * *", "ZONE": "UTC", "AT_MOST": "3m", "AT_LEAST": "0s"}.items():
-        plain = plain.replace(f'"{placeholder}"', f'"{value}"')
-    sources[PLAIN_JOB.name] = plain
+    sources[PLAIN_JOB.name] = PLAIN_JOB.read_text().replace('"/run', '"/plain/run?slot=0')
 
     (folder / "src/main/resources").mkdir(parents=True)
     (folder / "src/main/resources/application.properties").write_text("".join(properties))
@@ -53,8 +49,7 @@ def each_job_runs_beside_the_others(lab: Lab) -> None:
     store(lab).sql("insert into work_rows (job, key, payload) values ('send-mails', 'send-mails/mail', '')")
 
     lab.launch("A", lab.program.shipped, variables, "")
-    for account in [*TICK_RECIPES, "mail", "5"]:
+    for account in [*TICK_RECIPES, "plain", "mail", "5"]:
         lab.await_payments(account, 1)
-    until("the plain job", lambda: store(lab).sql("select 1 from shedlock where name = 'settle-invoices'"))
     lab.stop("A")
     assert " ERROR " not in lab.log("A"), lab.log("A")

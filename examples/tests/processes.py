@@ -52,3 +52,15 @@ def running(
             yield process
         finally:
             process.send_signal(stop)
+
+
+@contextmanager
+def served_lab(aegis: Path, folder: Path) -> Iterator[str]:
+    """Yields the URL of a lab that keeps its data in this folder."""
+    port = free_port()
+    log = folder / "aegis.log"
+    command: list[str | Path] = [aegis, "serve", "--port", str(port), "--data-dir", folder / "data"]
+    site = {name: os.environ[name] for name in ["AEGIS_SITE"] if name in os.environ}
+    with running(command, log, site, stop=signal.SIGTERM):
+        until("the lab", lambda: "Aegis is at" in log.read_text())
+        yield f"http://localhost:{port}"

@@ -151,7 +151,7 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_whole() {
     one.wait_for_text("#own-ticks", "06:30:00").await;
     one.wait_for("[name=cron]:focus").await;
     one.pick("language", "go").await;
-    one.wait_for_text(".recipe", "redis-claim-go").await;
+    one.wait_for_text(".recipe", "redis_claimed_ticks/ticks.go").await;
     one.reload().await;
     one.wait_for_text(".recipe-step:has(.btn-main) pre", "0 30 6 * * *").await;
     let is_whole = "const job = document.querySelector('.recipe-step:has(.btn-main) pre');

@@ -30,6 +30,7 @@ mod lesson;
 mod loading;
 mod machine;
 mod matrix;
+mod own_forms;
 mod page;
 mod queue_and_search;
 mod recording;

@@ -45,6 +45,15 @@ impl<'a> Learner<'a> {
         self.ask("POST", path, FORM, body)
     }
 
+    /// Posts a form, as a page does that then shows the data in the answer.
+    pub fn press_for_json<T: serde::de::DeserializeOwned>(&self, path: &str, body: &str) -> T {
+        let host = format!("localhost:{}", self.lab.port);
+        let headers =
+            [("Host", &*host), ("Cookie", &self.cookie), ("Content-Type", FORM), ("Accept", "application/json")];
+        let answer = self.lab.ask("POST", path, &headers, body);
+        serde_json::from_str(&answer.body).unwrap_or_else(|error| panic!("{path}: {error}: {}", answer.body))
+    }
+
     /// Returns the id of the run that the learner's lab page shows. Starts a run if the learner has none.
     pub fn live_run(&self) -> String {
         let page = self.page("/lab");

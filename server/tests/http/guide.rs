@@ -2,14 +2,19 @@
 
 use app::lesson::job::JobPage;
 use domain::application::Trial;
+use domain::outcome::TickOutcome;
+use film::timeline::{MarkKind, Timeline};
 use scheduler_rules::gallery::Gallery;
 
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 
 fn answer(learner: &Learner, fields: &[(&str, &str)]) -> JobPage {
-    assert_eq!(learner.press("/lesson/guide", &form(fields)).status, 303);
-    learner.json("/api/lesson/guide")
+    learner.press_for_json("/lesson/guide", &form(fields))
+}
+
+fn job_text(page: &JobPage) -> &str {
+    &page.code.steps.iter().find(|step| step.is_job).unwrap().text
 }
 
 fn row<'a>(page: &'a JobPage, title: &str) -> &'a str {
@@ -27,15 +32,15 @@ fn the_schedule_is_filled_in_or_the_page_says_why_not() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let page = answer(&learner, &[("cron", "30 6 * * mon"), ("zone", "asia/tokyo")]);
-    let properties = &page.code.others[0].text;
-    assert!(properties.contains("cron=0 30 6 * * MON\nsettle.zone=Asia/Tokyo\n"), "{properties}");
+    let properties = &page.code.steps.iter().find(|step| step.title.contains("properties")).unwrap().text;
+    assert!(properties.contains("cron=0 30 6 * * MON\nsettle-invoices.zone=Asia/Tokyo\n"), "{properties}");
     assert_eq!(["<li>Mon ", "06:30:00 +09:00"].map(|text| page.ticks_html.matches(text).count()), [3, 3]);
 
     let page = answer(&learner, &[("cron", "0 0 2 15W * *"), ("language", "python")]);
-    assert!(page.advice_html.contains("can’t express <code>15W") && !page.code.job.text.contains("15W"));
+    assert!(page.advice_html.contains("can’t express <code>15W") && !job_text(&page).contains("15W"));
 
-    let page = answer(&learner, &[("cron", "0 a\"><hr> * * *"), ("zone", "\"><hr>")]);
-    assert!(page.ticks_html.contains("can’t read") && !page.code.job.text.contains("<hr>"));
+    let page = answer(&learner, &[("cron", "0 a\"><hr> * * *"), ("zone", "\"><hr>"), ("name", "\"><hr>")]);
+    assert!(page.ticks_html.contains("can’t read") && !job_text(&page).contains("<hr>"));
     assert!(!learner.page("/lesson/guide").to_lowercase().contains("<hr>"));
     for cron in ["1".repeat(201), "\0".to_owned()] {
         let refused = learner.press("/lesson/guide", &form(&[("cron", &cron)]));
@@ -77,7 +82,7 @@ fn the_chips_are_the_recorded_results_and_open_their_runs() {
 fn shedlock_ends_the_six_nights_as_in_the_finale() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let page = answer(&learner, &[("worse", "neither"), ("zone", "Europe/Berlin")]);
+    let page = answer(&learner, &[("worse", "neither")]);
     let chips = ["Paid once", "Paid once", "Paid once", "Never paid", "Paid once", "Paid late"];
     for (night, chip) in page.nights_html.split("<li>").skip(1).zip(chips) {
         assert!(night.contains(chip), "{night}");
@@ -86,7 +91,63 @@ fn shedlock_ends_the_six_nights_as_in_the_finale() {
     assert!(page.nights_html.contains("of them went wrong.</small></summary>"), "{}", page.nights_html);
     let [holder, waiter] = ["Long pause", "Pause before the tick"].map(|title| run_of(&lab, row(&page, title)));
     assert!(holder.contains("?at=") && !waiter.contains("?at="), "{holder}");
-    assert!(page.advice_html.contains("clocks change for daylight saving time in Europe/Berlin"));
+}
+
+#[test]
+fn summer_time_is_mentioned_only_if_it_affects_a_tick() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let advice = |cron| answer(&learner, &[("cron", cron), ("zone", "Europe/Berlin")]).advice_html;
+    assert!(advice("30 2 * * *").contains("has no 02:30. The code runs that tick once, at 03:00."));
+    assert!(!advice("30 4 * * *").contains("Berlin"));
+}
+
+#[test]
+fn a_night_in_which_jobs_overlapped_is_not_green() {
+    let lab = Served::start();
+    let page = answer(&Learner::new(&lab), &[("key", "no")]);
+    assert!(row(&page, "Job longer than its period").contains(TickOutcome::Overlap.title()), "{}", page.nights_html);
+}
+
+#[test]
+fn a_job_that_works_through_rows_sees_the_loop_fail_where_the_recipe_does_not() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (work, harm) in [("batch", TickOutcome::Never), ("outbox", TickOutcome::Twice)] {
+        for (language, key) in [("java", "yes"), ("python", "yes"), ("node", "yes"), ("go", "yes"), ("go", "no")] {
+            let page = answer(&learner, &[("work", work), ("language", language), ("key", key)]);
+            assert!(page.advice_html.contains("/homework/claim") && page.advice_html.contains("/homework/rescue"));
+
+            let runs = page.comparison.unwrap().runs;
+            assert!(runs[0].heading_html.contains(harm.title()), "{}", runs[0].heading_html);
+            assert!(
+                [TickOutcome::Once, TickOutcome::Late].iter().any(|good| runs[1].heading_html.contains(good.title()))
+            );
+            for run in runs {
+                let timeline: Timeline = learner.json(&format!("/api{}/timeline", run.path));
+                let lanes_with = |kind| {
+                    Vec::from_iter(timeline.marks.iter().filter(|mark| mark.kind == kind).map(|mark| &mark.lane))
+                };
+                let has_payer_crashed =
+                    lanes_with(MarkKind::Paid).iter().any(|lane| lanes_with(MarkKind::Crash).contains(lane));
+                assert!(has_payer_crashed, "{}", run.path);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_address_decides_and_stored_answers_are_only_the_starting_values() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let stored = learner.press("/lesson/guide", "work=local");
+    assert!(stored.header("location").unwrap().contains("work=local"));
+
+    assert!(learner.page("/lesson/guide?work=outbox").contains("Claim each row"));
+    assert!(learner.page("/lesson/guide").contains("Use no lock"));
+    for query in ["work=local", "name=%22%0D%0A", "cron=nonsense", "work=all"] {
+        assert_eq!(lab.get(&format!("/lesson/guide/project.zip?{query}")).status, 422, "{query}");
+    }
 }
 
 #[test]

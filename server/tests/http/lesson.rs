@@ -189,16 +189,14 @@ fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() 
     );
     let refused = learner.press("/lesson/guide", "worse=both");
     assert!(refused.status == 422 && refused.body.contains("cannot be read"), "{}", refused.body);
-    let first = other.json::<app::lesson::job::JobPage>("/api/lesson/guide");
-    assert!(first.advice_html.contains("Take the job that you fixed"));
-    assert!(first.code.job.text.contains("@SchedulerLock") && first.code.job.html.contains("<mark "));
-    assert!(first.code.others.iter().any(|file| file.text.contains("create table")));
+    let first = other.page("/lesson/guide");
+    assert!(["Take the job that you fixed", "<mark ", "done_marks"].iter().all(|part| first.contains(part)));
     let file = learner.page("/api/lesson/progress");
     assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
     let page = other.page("/lesson/guide");
     assert!(page.contains("Claim each tick in Postgres"), "{page}");
     assert!(page.contains("02:00:00 +09:00"), "{page}");
-    assert!(page.contains("app example claim-per-tick-java ") && !page.contains("Idempotency-Key"), "{page}");
+    assert!(page.contains("Copy ClaimedTicks.java") && !page.contains("Idempotency-Key"), "{page}");
 }
 
 #[test]

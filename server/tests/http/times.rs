@@ -1,5 +1,6 @@
 //! "Try your own lock times" on real stores.
 
+use app::lesson::times::compose::{self, TimesRequest};
 use app::lesson::times::data::TimesFinding::{
     self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost,
 };
@@ -60,7 +61,8 @@ fn the_default_times_show_an_overlap_that_the_suggested_ones_prevent() {
 
     let (page, runs) = played(&learner, "at_most=nonsense&fill=suggestion");
     assert_eq!(results(&runs), [[EveryTickOnce], [EveryTickOnce], [Skipped(1)], [TickLost]]);
-    assert!(page.is_renewed && page.is_filled_in && page.reasons[1].contains("No fixed lease"), "{:?}", page.reasons);
+    assert!(page.is_renewed && page.is_filled_in && page.reasons[1].contains("is renewed"), "{:?}", page.reasons);
+    assert!(page.code.as_ref().unwrap().renewal[0].text.contains("new KeepAliveLockProvider("));
     let (shared, again) = played(&Learner::new(&lab), &page.query);
     assert_eq!((shared.reasons, again), (page.reasons, runs), "the address leads to the same runs");
 }
@@ -76,6 +78,12 @@ fn a_lock_that_is_too_short_or_too_long_does_its_own_harm() {
         ("period=1h", SLOWEST, &[OutlastsLock]),
         ("period=5m&slowest=12m&at_least=1m&at_most=11m", SLOWEST, &[OutlastsLock, Skipped(2)]),
         ("renew=on", SLOWEST, &[Skipped(1)]),
+        ("period=1m&usual=5s&slowest=10s&late=30s&at_least=45s&at_most=45s", ORDINARY, &[Skipped(1)]),
+        ("period=1m&usual=18s&slowest=18s&late=23s&at_least=30s&at_most=30s&renew=on", LATE, &[PaidTwice]),
+        ("period=1m&usual=18s&slowest=18s&late=23s&at_least=30s&at_most=30s", LATE, &[EveryTickOnce]),
+        ("period=1s&usual=200ms&slowest=1500ms&late=100ms&at_least=0&at_most=900ms", SLOWEST, &[Overlap]),
+        ("period=daily&usual=1h&slowest=30h&at_most=10m&renew=on", SLOWEST, &[Skipped(1)]),
+        ("period=monthly&usual=1h&slowest=30h&at_most=40d", CRASH, &[TickLost, Skipped(1)]),
         // After a third of this lease, A would have renewed it before its crash, and B would miss the next tick.
         ("usual=12m&renew=on", CRASH, &[TickLost]),
     ]);
@@ -93,10 +101,18 @@ fn a_long_wait_is_counted_and_many_renewals_are_shortened() {
     assert_eq!(lines.iter().filter(|line| line.contains("180 ticks are skipped")).count(), 1, "{lines:?}");
     assert!(crash.notes[0].contains("178 ticks"), "{:?}", crash.notes);
 
-    let (page, runs) = played(&learner, "period=1w&usual=17s&slowest=1d&late=20s&at_least=28s&at_most=30s&renew=on");
+    let (_, runs) = played(&learner, "period=1w&usual=17s&slowest=1d&late=20s&at_least=28s&at_most=30s&renew=on");
     assert_eq!(runs[SLOWEST].results, [EveryTickOnce]);
     assert!(runs[SLOWEST].notes[0].contains("at most 50 renewals") && runs[ORDINARY].notes.is_empty());
-    assert!(page.warning.unwrap().contains("frees the lock early"));
+}
+
+#[test]
+fn a_suggestion_that_costs_a_tick_says_what_that_buys_also_at_its_address() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let suggested: TimesPage = learner.json("/api/lesson/times?fill=suggestion");
+    assert!(suggested.reasons[2].contains("In return, no run outlasts its lock"), "{:?}", suggested.reasons);
+    assert_eq!(learner.json::<TimesPage>(&format!("/api/lesson/times?{}", suggested.query)).reasons, suggested.reasons);
 }
 
 #[test]
@@ -110,7 +126,7 @@ fn a_bad_value_starts_no_run_and_stays_text() {
     assert!(!learner.page(path).contains("><b></script>"));
 }
 
-/// A run that does not end as its plan expects is inconclusive, so this compares the plans with the real stores.
+/// Suggestions rely on what the plans expect, so this compares that with the real stores.
 #[test]
 #[ignore = "scripts/test --all"]
 fn seeded_settings_all_get_a_result() {
@@ -128,7 +144,13 @@ fn seeded_settings_all_get_a_result() {
         let query = format!(
             "period={period}s&usual={usual}s&slowest={slowest}s&late={late}s&at_least={at_least}s&at_most={at_most}s&renew={renew}"
         );
-        for run in played(&learner, &query).1 {
+        let fields: Vec<(String, String)> = url::form_urlencoded::parse(query.as_bytes()).into_owned().collect();
+        for (run, plan) in played(&learner, &query).1.into_iter().zip(TimesRequest::new(&fields).plans()) {
+            assert_eq!(
+                run.results,
+                compose::measured(&plan, plan.expected_findings, run.timeline.clone()).results,
+                "{query}"
+            );
             assert!((1..=30).contains(&count(&run, &[MarkKind::Tick, MarkKind::Unpaid])), "{query}");
         }
     }
