@@ -48,7 +48,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::sync::{Arc, OnceLock};
 
-use domain::application::{self, Note, Profile, Trial};
+use domain::application::{self, AppProblem, Note, Profile, Trial};
 use domain::catalog::Schedule;
 use domain::event::{EndReason, Event, Kind};
 use domain::setup::{Gated, Setup};
@@ -415,16 +415,24 @@ impl PreparedApplication {
             let concurrency = monitor.finish().await;
             *self.measured_concurrency.lock() = concurrency;
         }
-        let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-        let host_name = host_name.split('.').next().unwrap_or_default();
-        let pids = &monitor.observations.pids;
-        if let Some((problem, text)) = script.watch.inspect(|history| owner::problem(history, pids, host_name)) {
+        if let Some((problem, text)) = owner_problem(env, monitor.observations.pids.clone()).await {
             bank.state.lock().log_app_problem(problem, text);
         }
 
         replicas.end().await;
         played
     }
+}
+
+/// This reads each request of the run, which takes seconds after a large batch. The other runs must keep time meanwhile.
+async fn owner_problem(env: &Environment, pids: owner::ProcessIds) -> Option<(AppProblem, String)> {
+    let events = env.recorder.log().after(0);
+    let find = move || {
+        let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
+        let history = History::of(events.iter().map(|event| &**event))?;
+        owner::problem(&history, &pids, host_name.split('.').next().unwrap_or_default())
+    };
+    tokio::task::spawn_blocking(find).await.ok().flatten()
 }
 
 /// Logs why a run cannot go on.
