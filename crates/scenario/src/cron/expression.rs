@@ -1,7 +1,7 @@
 //! Parses cron expressions with the rules of Vixie cron, and explains common mistakes. Time zones are left to
 //! `timetable`.
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDate, NaiveDateTime};
 use croner::Cron;
 use croner::parser::CronParser;
 use domain::catalog::Dialect;
@@ -19,6 +19,10 @@ const FIELDS: [(&str, &str); 6] = [
     ("day of the week", "0 to 7 or sun to sat"),
 ];
 
+/// croner gives up only in the year 5000, so the search for any match begins shortly before. Each date falls on each
+/// weekday within 28 years.
+const FIRST_SEARCHED_YEAR: i32 = 4960;
+
 pub(super) struct Expression {
     cron: Cron,
     /// True if neither the minute nor the hour starts with `*`. Cron runs such a job exactly once, even if daylight
@@ -32,7 +36,7 @@ impl Expression {
         let cron = compile(&fields).ok_or_else(|| invalid_field_error(&fields))?;
         let has_fixed_time = !fields[1].starts_with('*') && !fields[2].starts_with('*');
         let expression = Expression { cron, has_fixed_time };
-        match expression.after(NaiveDateTime::default()) {
+        match NaiveDate::from_ymd_opt(FIRST_SEARCHED_YEAR, 1, 1).and_then(|day| expression.after(day.into())) {
             Some(_) => Ok(expression),
             None => Err(InvalidSchedule::Never { day: fields[3].to_owned(), month: fields[4].to_owned() }),
         }
