@@ -83,9 +83,9 @@ pub(crate) fn page() -> AnyView {
                     </p>
                     <a class="btn btn-main btn-l" href=LESSON.href>{LESSON.button}</a>
                     <a class="hero-symptom" href=short_route::path_of(1)>{shorter.clone()}</a>
-                    <a class="hero-symptom" href=crate::lesson::job::PATH>"Your job: get tested code for it"</a>
                     <a class="hero-symptom" href=crate::diagnose::PATH>"My job ran twice, never or late"</a>
                     <a class="hero-symptom" href=crate::lesson::times::PATH>"What should lockAtMostFor be?"</a>
+                    <a class="hero-symptom" href=crate::lesson::job::PATH>"Your job: the code"</a>
                     <p class="hide-s">
                         "Aegis starts real replicas, Postgres and Redis on your machine, and breaks them in front of \
                          you. That way you learn what each failure does to your job before it happens in production."

@@ -10,7 +10,7 @@ use crate::learner::Learner;
 async fn open(lab: &Served, path: &str) -> Learner {
     let learner = Learner::open(InputDevice::Mouse, 1366, 657).await;
     learner.client.goto(&format!("{}{path}", lab.url)).await.unwrap();
-    learner.until("the page's program runs", "return hydrated()").await;
+    learner.wait_for("[data-hydrated]").await;
     learner
 }
 
@@ -46,7 +46,7 @@ async fn the_guide_follows_its_address_after_back_and_beside_another_tab() {
         "return document.querySelector('#own-ticks p').getBoundingClientRect().bottom < innerHeight";
     assert_eq!(learner.script(is_above_the_fold).await, json!(true));
 
-    learner.pick("language", "go").await;
+    learner.press_selector("label:has([name=language][value=go])").await;
     assert!(!can_copy_after_typing(&learner, "cron", "30 6 * * *", ".recipe-step button, [download]").await);
     learner.wait_for_text(".recipe ol:not([inert])", "\"0 30 6 * * *\"").await;
 

@@ -44,12 +44,12 @@ async fn try_times(device: InputDevice) {
 
     learner.press("Suggest times").await;
     shows(&learner, "slowest", "1 later tick skipped").await;
-    learner.wait_for_text(".times-said", "is 10 min, and is renewed").await;
+    learner.wait_for_text(".times-said", "is 6 min, and is renewed").await;
     let values = "return [...new FormData(document.querySelector('#times-form')).values()].slice(-3)";
-    assert_eq!(learner.script(values).await, json!(["5 min", "10 min", "on"]));
+    assert_eq!(learner.script(values).await, json!(["3 min", "6 min", "on"]));
     assert_eq!(learner.accessibility_problems(None).await, Vec::<String>::new());
     learner.reload().await;
-    assert_eq!(learner.script(values).await, json!(["5 min", "10 min", "on"]), "the address holds the values");
+    assert_eq!(learner.script(values).await, json!(["3 min", "6 min", "on"]), "the address holds the values");
 
     learner.press("Use 13 min").await;
     shows(&learner, "late-timer", "13 min late").await;

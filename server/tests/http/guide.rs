@@ -79,11 +79,11 @@ fn the_chips_are_the_recorded_results_and_open_their_runs() {
 }
 
 #[test]
-fn shedlock_ends_the_six_nights_as_in_the_finale() {
+fn plain_shedlock_shows_its_harm_in_the_six_nights() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let page = answer(&learner, &[("worse", "neither")]);
-    let chips = ["Paid once", "Paid once", "Paid once", "Never paid", "Paid once", "Paid late"];
+    let chips = ["Paid once", "Paid once", "Jobs overlap", "Never paid", "Paid once", "Paid late"];
     for (night, chip) in page.nights_html.split("<li>").skip(1).zip(chips) {
         assert!(night.contains(chip), "{night}");
     }

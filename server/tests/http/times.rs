@@ -71,7 +71,7 @@ fn the_default_times_show_an_overlap_that_the_suggested_ones_prevent() {
 fn a_lock_that_is_too_short_or_too_long_does_its_own_harm() {
     check(&[
         ("period=1m&usual=2s&slowest=2s&at_least=1m&at_most=5m", ORDINARY, &[Skipped(1)]),
-        ("period=1m&usual=2s&slowest=2s&at_least=150s&at_most=5m", ORDINARY, &[Skipped(2)]),
+        ("period=1m&usual=2s&slowest=2s&late=5s&at_least=150s&at_most=5m", ORDINARY, &[Skipped(2)]),
         ("late=5s&at_least=0&at_most=10m", LATE, &[PaidTwice]),
         ("late=5s&at_least=30s&at_most=10m", LATE, &[EveryTickOnce]),
         ("at_least=1m&at_most=40m", CRASH, &[TickLost, Skipped(2)]),
@@ -84,6 +84,7 @@ fn a_lock_that_is_too_short_or_too_long_does_its_own_harm() {
         ("period=1s&usual=200ms&slowest=1500ms&late=100ms&at_least=0&at_most=900ms", SLOWEST, &[Overlap]),
         ("period=daily&usual=1h&slowest=30h&at_most=10m&renew=on", SLOWEST, &[Skipped(1)]),
         ("period=monthly&usual=1h&slowest=30h&at_most=40d", CRASH, &[TickLost, Skipped(1)]),
+        ("at_least=3m&at_most=6m&renew=on", ORDINARY, &[EveryTickOnce]),
         // After a third of this lease, A would have renewed it before its crash, and B would miss the next tick.
         ("usual=12m&renew=on", CRASH, &[TickLost]),
     ]);

@@ -116,10 +116,10 @@ fn warning(text: &str) -> AnyView {
     view! { <p class="own-warning"><Icon name="flag" /><span>{with_code(text)}</span></p> }.into_any()
 }
 
-/// A sentence to follow one about the lock's times.
+/// A sentence to follow one about the lock's times. The guide stays open, because only its address has the answers.
 fn times_link(times: Times) -> AnyView {
     let href = times::compose::address(times);
-    view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>"."</span> }.into_any()
+    view! { <span class="no-print">" "<a href=href target="_blank">{course::lesson::times::TITLE}</a>" in a new tab."</span> }.into_any()
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {

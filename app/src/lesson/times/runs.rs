@@ -110,7 +110,7 @@ fn listing(code: Option<LockCode>) -> AnyView {
             "Lock times alone can’t recover a tick after a crash, or prevent every double payment. For that you need a \
              retry and an idempotency key, and "
             <a href="/lesson/guide">"the guide has the code for your job"</a>
-            "."
+            ". It has the times that we suggest. If you prefer others, change them in that code’s settings."
         </p>
     }
     .into_any()

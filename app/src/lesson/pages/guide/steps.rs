@@ -116,7 +116,9 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
              jobs, so keep only the greatest value of each."
         }
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Batch, _))) => {
-            "Put your own query in place of the one on `merchants`, and your call in place of the one to the lab’s bank."
+            "Put your call in place of the one to the lab’s bank, and your query in place of the one on `merchants`. After \
+             an outage it runs once for each missed tick, so select by the tick’s date. For the test, create your table \
+             and a few rows in the download’s `merchants.sql`."
         }
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Outbox, _))) => {
             "Call its function that adds a row wherever you now write to your outbox. Put your call in place of the one to \
@@ -128,6 +130,11 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Finale)) => {
             "Your work goes into `sumInvoices`. This is “Fix the job” with all five switches on, except that every run \
              checks the done mark, which also stops a late timer."
+        }
+        (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Lease(..))) => {
+            "For now it sends its payments to the lab’s bank. Replace that call with your own, and take the time from the \
+             tick, never from the clock. Its lease is what ShedLock calls `lockAtMostFor`. It needs no minimum, because \
+             the helper remembers which ticks are paid."
         }
         (FileRole::Job | FileRole::Scaffolding, Some(_)) => {
             "For now it sends its payments to the lab’s bank. Replace that call with your own, and take the time \

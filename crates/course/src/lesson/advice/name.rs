@@ -36,8 +36,8 @@ impl JobName {
     pub fn read(text: &str) -> Result<JobName, NameError> {
         let mut spaced = String::new();
         let mut previous = ' ';
-        for c in text.chars() {
-            if c.is_ascii_uppercase() && previous.is_ascii_lowercase() {
+        for (c, next) in text.chars().zip(text.chars().skip(1).chain([' '])) {
+            if c.is_ascii_uppercase() && (previous.is_ascii_lowercase() || next.is_ascii_lowercase()) {
                 spaced.push(' ');
             }
             match c {
@@ -90,6 +90,7 @@ mod tests {
             assert_eq!([name.slug(), name.variable(), name.class("Job")], ["send-mails", "SEND_MAILS", "SendMailsJob"]);
         }
         assert_eq!(JobName::read("CleanupJob").unwrap().class("Job"), "CleanupJob");
+        assert_eq!(JobName::read("sendHTTPReport").unwrap().slug(), "send-http-report");
         assert_eq!(JobName::read("cron").unwrap().class("Job"), "CronJob");
     }
 

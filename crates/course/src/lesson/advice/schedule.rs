@@ -35,7 +35,7 @@ pub enum ScheduleError {
     Cron(InvalidSchedule),
     /// It names an interval, but its length cannot be read.
     Interval,
-    /// All of `@Scheduled(…)`.
+    /// All of `@Scheduled(…)`, or a placeholder for a property.
     Annotation,
     ZoneInCron,
     Zone,
@@ -139,7 +139,7 @@ fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {
     if ["EVERY", "FIXEDDELAY", "FIXEDRATE"].iter().any(|word| uppercase.contains(word)) {
         return Err(ScheduleError::Interval);
     }
-    if uppercase.starts_with("@SCHEDULED") {
+    if uppercase.starts_with("@SCHEDULED") || uppercase.starts_with("${") {
         return Err(ScheduleError::Annotation);
     }
     if uppercase.contains("TZ=") {
@@ -213,6 +213,8 @@ mod tests {
             ("0 0 25 * * *", "UTC", "0 to 23"),
             ("0 2 * * * /bin/pay", "UTC", "leave the command out"),
             (r#"@Scheduled(cron = "0 30 2 * * *")"#, "UTC", "only the cron expression"),
+            ("${app.cron:0 0 4 * * *}", "UTC", "only the cron expression"),
+            ("0 0 30 2 *", "UTC", "never"),
             ("0 2 * * ? *", "UTC", "not a valid month"),
             ("0 0 2 * * ? 2030", "UTC", "six"),
             ("fixedDelay = ${delay}", "UTC", "like `fixedDelay 30s`"),

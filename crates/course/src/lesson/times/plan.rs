@@ -267,7 +267,7 @@ impl RunPlan {
     /// Two plans with the same scenario can share a run.
     pub fn scenario(&self) -> Scenario {
         let setup_of_a = ReplicaSetup {
-            work_ms: Some(self.work_ms[0]),
+            work_ms: Some(self.apart_from_renewal_ms(self.work_ms[0])),
             lease_ms: (self.case == TimesCase::Crash).then_some(self.times.at_most_ms),
             ..ReplicaSetup::default()
         };
@@ -276,7 +276,7 @@ impl RunPlan {
             strategy: pg_lease::INFO.name.into(),
             lease_ms: self.lease_ms,
             lock_at_least_ms: self.times.at_least_ms,
-            work_ms: self.work_ms[1],
+            work_ms: self.apart_from_renewal_ms(self.work_ms[1]),
             handler: Handler::Stubborn,
             renew: self.times.is_renewed,
             renews_like_shedlock: self.times.is_renewed,
@@ -297,6 +297,12 @@ impl RunPlan {
             expect: Expect::default(),
             homework: None,
         }
+    }
+
+    /// A job that would end at the moment of a renewal ends just after it, which is the harmful side of that tie.
+    fn apart_from_renewal_ms(&self, work_ms: u64) -> u64 {
+        let is_tie = self.times.is_renewed && work_ms.is_multiple_of(self.lease_ms / 2);
+        if is_tie { work_ms + TIE_BREAK_MS / 2 } else { work_ms }
     }
 
     fn actions(&self) -> Vec<Action> {
