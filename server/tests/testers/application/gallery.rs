@@ -64,7 +64,8 @@ fn manual_has_the_recorded_outcomes() {
     let faults = ["kill-in-job", "kill-after-effect", "pause"];
     let head = format!("| name | `{}` |", faults.join("` | `"));
     let (_, table) = include_str!("../../../../docs/reference/gallery.md").split_once(&head).unwrap();
-    for (name, results) in &gallery {
+    // The loops that the guide shows are recorded under one fault only, and are no schedulers.
+    for (name, results) in gallery.iter().filter(|(_, results)| results.faults.len() > 1) {
         let outcomes = faults.map(|fault| {
             let recorded = results.get(Trial::every().find(|trial| trial.name() == fault).unwrap()).unwrap();
             recorded.verdict.outcome.as_ref().unwrap().outcome.to_string()
