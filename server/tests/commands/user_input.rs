@@ -67,7 +67,7 @@ fn kubernetes_manifest_gets_one_message() {
         let folder = folder_with(&[("job", manifest)]);
         for (args, says) in [
             ("schedule import jobs.toml job", "not a crontab: line"),
-            ("schedule list job", "not TOML"),
+            ("schedule list job", "not a catalog"),
             ("run job", "not TOML"),
             ("app check job", "not TOML"),
         ] {
@@ -102,7 +102,7 @@ fn folder_with_the_name_of_an_example_gets_a_note() {
 fn application_keeps_the_letters_of_its_name() {
     let folder = failing_application();
     let text = aegis(&folder, 2, "app test 'Obračun 夜' --junit report.xml");
-    assert!(text.starts_with("obračun-夜: "), "{text}");
+    assert!(text.contains("\nobračun-夜: "), "{text}");
     assert!(fs::read_to_string(folder.path().join("report.xml")).unwrap().contains("app/obračun-夜"));
 }
 
