@@ -77,8 +77,7 @@ fn lock_settings(answer: &str) -> Vec<SelectField> {
 pub(crate) fn duration_label(ms: u64) -> String {
     match ms {
         0 => "Off".to_owned(),
-        1..60_000 => film::span(ms),
-        _ => format!("{} min", ms / 60_000),
+        _ => film::span(ms),
     }
 }
 

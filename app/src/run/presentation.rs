@@ -60,7 +60,6 @@ pub fn timeline(
     index: &LogIndex,
     ticks: &[TickResult],
     subject: &Subject,
-    shared_clock: Option<&StageClock>,
 ) -> Option<(Timeline, StageClock)> {
     let has_stopped = |summary: &Summary| summary.outcome == TickOutcome::Stopped;
     let ticks = match subject {
@@ -69,7 +68,7 @@ pub fn timeline(
         }
         _ => ticks,
     };
-    let (mut timeline, clock) = window.timeline(log, index, ticks, shared_clock)?;
+    let (mut timeline, clock) = window.timeline(log, index, ticks)?;
     let breaches = if let Subject::Calls(breaches) = subject { breaches.as_slice() } else { &[] };
     for (index, breach) in breaches.iter().enumerate() {
         let is_first_for_promise = breaches[..index].iter().all(|earlier| earlier.promise != breach.promise);
@@ -117,7 +116,7 @@ pub fn timeline_of_run(log: &[Event], run: &RunProjection) -> (String, Timeline)
     let index = LogIndex::of(log);
     let ticks = film::timeline::TickIndex::of(log, &index);
     let window = ticks.around(focus.job(), ticks.number(&focus, u64::MAX), TICKS);
-    let timeline = timeline(&window, log, &index, subject.ticks(run), &subject, None);
+    let timeline = timeline(&window, log, &index, subject.ticks(run), &subject);
     (window.job, timeline.map(|(timeline, _)| timeline).unwrap_or_default())
 }
 

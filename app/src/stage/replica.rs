@@ -3,8 +3,7 @@
 use domain::event::Fault;
 use domain::machine::TaskState;
 use film::{
-    Frame, Health, ReplicaSnapshot, StageConfig, StageElement, WorkloadKind, exact_span, pause_span, seconds,
-    time_of_day,
+    Frame, Health, ReplicaSnapshot, StageConfig, StageElement, WorkloadKind, rounded_span, seconds, span, time_of_day,
 };
 use leptos::prelude::*;
 
@@ -137,14 +136,14 @@ fn paused_chip(duration_ms: i64) -> AnyView {
 
 fn earlier_pause_chip(replica: &ReplicaSnapshot) -> Option<AnyView> {
     let ms = replica.paused_ms.filter(|_| replica.health == Health::Up)?;
-    let length = (ms >= listing::STALE_CHECK_AGE_MS).then(|| format!(" {}", pause_span(ms.unsigned_abs())));
+    let length = (ms >= listing::STALE_CHECK_AGE_MS).then(|| format!(" {}", rounded_span(ms.unsigned_abs())));
     Some(view! { <span class="st-chip st-thawed"><Icon name="snow" /><span>"Was paused"<span class="st-long">{length}</span></span></span> }.into_any())
 }
 
 fn clock_shift_chip(replica: &ReplicaSnapshot, frame: &Frame) -> Option<AnyView> {
     frame.faults.iter().filter(|fault| fault.replica() == Some(replica.name.as_str())).find_map(|fault| {
         let Fault::Clock { shift_ms, .. } = fault else { return None };
-        let text = format!("{}{}", if *shift_ms < 0 { "−" } else { "+" }, exact_span(shift_ms.unsigned_abs()));
+        let text = format!("{}{}", if *shift_ms < 0 { "−" } else { "+" }, span(shift_ms.unsigned_abs()));
         Some(
             view! { <span class="st-chip"><Icon name="clock" /><span class="sr">"Its clock: "</span>{text}</span> }
                 .into_any(),

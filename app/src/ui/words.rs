@@ -2,6 +2,8 @@
 
 use domain::event::{Blame, EffectAnswer, EndReason};
 use domain::guard::Guard;
+use domain::ids::Slot;
+use domain::log_model::RunClock;
 use domain::setup::SetupChange;
 
 /// Format as milliseconds with thousands separators: `519 ms`, `1,628 ms`.
@@ -14,17 +16,6 @@ pub fn fine_ms(us: u64) -> String {
     format!("{}.{} ms", grouped(us / 1000), us % 1000 / 100)
 }
 
-/// A time in the shortest readable form: `519 ms`, `1.63 s`, `12.4 s`, `3 min 5 s`.
-pub fn short_duration(us: u64) -> String {
-    let s = us / 1_000_000;
-    match us {
-        0..1_000_000 => format!("{} ms", us / 1000),
-        1_000_000..10_000_000 => format!("{s}.{:02} s", us % 1_000_000 / 10_000),
-        10_000_000..60_000_000 => format!("{s}.{} s", us % 1_000_000 / 100_000),
-        _ => format!("{} min {} s", s / 60, s % 60),
-    }
-}
-
 /// How often something happened: `once`, `twice`, `3 times`.
 pub fn times(count: usize) -> String {
     match count {
@@ -32,19 +23,6 @@ pub fn times(count: usize) -> String {
         2 => "twice".to_owned(),
         _ => format!("{count} times"),
     }
-}
-
-/// A time in whole seconds, or in milliseconds below one second: `519 ms`, `8 s`, `3 min 5 s`.
-pub fn rough_duration(us: u64) -> String {
-    match us {
-        1_000_000..60_000_000 => format!("{} s", us / 1_000_000),
-        _ => short_duration(us),
-    }
-}
-
-/// Seconds with milliseconds: `12.448`.
-pub fn seconds(us: u64) -> String {
-    format!("{}.{:03}", us / 1_000_000, us % 1_000_000 / 1000)
 }
 
 /// A number with thousands separators: `12,345`.
@@ -57,6 +35,25 @@ pub fn clock(wall_ms: i64) -> String {
     let ms = wall_ms.rem_euclid(86_400_000);
     let (h, m, s, ms) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000);
     if ms == 0 { format!("{h:02}:{m:02}:{s:02}") } else { format!("{h:02}:{m:02}:{s:02}.{ms:03}") }
+}
+
+/// The time of an event on its run's clock: `21:00:00.250`, or in a lock test the seconds since the first call.
+pub fn event_time(clock: &RunClock, at_us: u64) -> String {
+    let time_ms = clock.time_ms(at_us);
+    if clock.counts_from_call() {
+        let sign = if time_ms < 0 { "−" } else { "" };
+        return format!("{sign}{}.{:03} s", time_ms.unsigned_abs() / 1000, time_ms.unsigned_abs() % 1000);
+    }
+    format!("{}.{:03}", whole_second(time_ms), time_ms.rem_euclid(1000))
+}
+
+/// The name of a tick in tables and sentences: `21:00:00`.
+pub fn tick(clock: &RunClock, slot: &Slot) -> String {
+    whole_second(clock.tick_ms(slot))
+}
+
+pub fn whole_second(time_ms: i64) -> String {
+    clock(time_ms - time_ms.rem_euclid(1000))
 }
 
 /// Format a lock token. A long one is shortened to its first four and last two characters.
@@ -135,7 +132,7 @@ pub fn change(change: &SetupChange) -> String {
     ];
     for (name, value) in times {
         if let Some(value) = value {
-            parts.push(format!("{name} {} ms", grouped(value)));
+            parts.push(format!("{name} {}", film::span(value)));
         }
     }
     if let Some(every) = change.every_s {
@@ -156,7 +153,7 @@ pub fn date(wall_ms: i64) -> String {
     let day = day_of_year - (153 * shifted + 2) / 5 + 1;
     let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
     let year = era * 400 + year_of_era + i64::from(month <= 2);
-    format!("{year}-{month:02}-{day:02} {}", clock(wall_ms - wall_ms.rem_euclid(1000)))
+    format!("{year}-{month:02}-{day:02} {}", whole_second(wall_ms))
 }
 
 pub fn ended(why: EndReason) -> &'static str {
@@ -197,9 +194,6 @@ mod tests {
 
     #[test]
     fn times_have_readable_units() {
-        let short_forms: Vec<String> =
-            [519_000, 1_628_000, 12_448_000, 185_000_000].into_iter().map(short_duration).collect();
-        assert_eq!(short_forms, ["519 ms", "1.62 s", "12.4 s", "3 min 5 s"]);
         assert_eq!(ms(1_628_400), "1,628 ms");
         assert_eq!(fine_ms(1_663_049), "1,663.0 ms");
         assert_eq!(grouped(12_345_678), "12,345,678");

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::span;
+use crate::rounded_span;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum AppFault {
@@ -26,7 +26,7 @@ impl AppFault {
     pub(crate) fn caption(self, name: &str) -> String {
         match self {
             AppFault::TimerHeld => format!("{name} is held up just before the tick, so its timer cannot fire yet."),
-            AppFault::TimerLate(ms) => format!("{name} gets to the tick {} late.", span(ms)),
+            AppFault::TimerLate(ms) => format!("{name} gets to the tick {} late.", rounded_span(ms)),
             AppFault::WaitsForTurn => {
                 format!("A request from {name} is held for a moment, so that the others can catch up.")
             }

@@ -163,10 +163,7 @@ impl<'a> EventFilter<'a> {
                 seen_readings.extend(is_latest.then_some(reading));
                 is_latest
             }
-            Kind::AdapterTraffic { .. }
-            | Kind::Application { .. }
-            | Kind::TimeRepeated { .. }
-            | Kind::StepBegan { action: Action::Elapse { .. }, .. } => true,
+            Kind::AdapterTraffic { .. } | Kind::Application { .. } => true,
             kind => outlasts_a_reset(kind),
         };
         let mut visible: Vec<&Event> = earlier.iter().rev().copied().filter(is_visible).collect();

@@ -1,11 +1,10 @@
 //! Lets a film of a long log skip most of it. Nearly all events are details of one attempt, such as its commands, and a
 //! film needs those of a few attempts only. The other events are the main events, which every film needs.
 
-use domain::action::Action;
 use domain::event::{Event, Kind};
 use domain::ids::Slot;
+use domain::log_model::RunClock;
 
-use crate::clock::skip_ms;
 use crate::excerpt::{attempt_of, attempts_around};
 use crate::focus::slot_of;
 
@@ -17,10 +16,7 @@ pub struct LogIndex {
     detail_attempt_numbers: Vec<Option<u32>>,
     /// The number of events at the start of the log that have been undone.
     undone_events: usize,
-    /// The time that has been skipped since the last reset.
-    skipped_ms: u64,
-    /// The planned time of each tick that was fired by hand, with the time that had been skipped by then.
-    manual_ticks: Vec<(i64, u64)>,
+    pub(crate) clock: RunClock,
 }
 
 impl LogIndex {
@@ -35,17 +31,7 @@ impl LogIndex {
             self.undone_events = self.detail_attempt_numbers.len();
         }
         self.detail_attempt_numbers.push(attempt_number_of_detail(event));
-        match &event.kind {
-            Kind::Undone { .. } | Kind::StepBegan { action: Action::Reset, .. } => self.skipped_ms = 0,
-            Kind::SlotFired { slot, .. } => self.manual_ticks.push((slot.fire_ms, self.skipped_ms)),
-            _ => self.skipped_ms = self.skipped_ms.saturating_add(skip_ms(event)),
-        }
-    }
-
-    /// What the stage's clock reads when this tick fires.
-    pub fn time_of(&self, slot: &Slot) -> i64 {
-        let manual_tick = self.manual_ticks.iter().find(|(fire_ms, _)| *fire_ms == slot.fire_ms);
-        slot.fire_ms.saturating_add_unsigned(manual_tick.map_or(0, |(_, skipped_ms)| *skipped_ms))
+        self.clock.apply(event);
     }
 
     pub(crate) fn without_details<'a>(&self, log: &'a [Event]) -> Vec<&'a Event> {

@@ -63,6 +63,7 @@ pub use clock::StageClock;
 pub use config::{JobBehaviour, ListingLine, StageConfig, StoreKind, WorkloadKind};
 use domain::event::{Event, Kind, in_force};
 use domain::judge::Judge;
+use domain::log_model::RunClock;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
 use excerpt::LogExcerpt;
@@ -79,7 +80,7 @@ pub use message::{KeepReason, MessageAnswer, MessageVerb, WireMessage};
 pub use names::{endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::MachineOutline;
 pub use short_names::short_name;
-pub use short_text::{AMOUNT, euros, exact_span, pause_span, seconds, span, time_of_day};
+pub use short_text::{AMOUNT, euros, rounded_span, seconds, span, time_of_day};
 pub use summary::{SceneResult, StrategyCost};
 pub use tally::Tally;
 use timeline::Timeline;
@@ -113,7 +114,7 @@ impl Film {
         let mut judge = Judge::default();
         log.iter().for_each(|event| judge.push(event));
         let log = in_force(&log);
-        Film::of_part(log, &Focus::first_job(log), &judge.verdict().ticks)
+        Film::of_part(log, judge.clock(), &Focus::first_job(log), &judge.verdict().ticks)
     }
 
     /// Films a part of a log of any length. `results` are the judge's.
@@ -123,12 +124,12 @@ impl Film {
 
     /// Like [`Film::focused`], for a caller that films one log many times.
     pub fn indexed(log: &[Event], index: &LogIndex, focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        Film::of_part(&index.part_with(log, focus.ticks()), focus, results)
+        Film::of_part(&index.part_with(log, focus.ticks()), &index.clock, focus, results)
     }
 
-    fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
+    fn of_part(log: &[&Event], clock: &RunClock, focus: &Focus, results: &[TickResult]) -> Option<Film> {
         let excerpt = LogExcerpt::of_ticks(log, focus.job(), focus.ticks())?;
-        let clock = StageClock::of_log(log, &excerpt)?;
+        let clock = StageClock::of(clock, &excerpt);
         Some(FilmBuilder::build(excerpt, focus.clone(), clock, results))
     }
 

@@ -8,7 +8,7 @@ use domain::strategy::Anchor;
 
 use crate::caption::capitalized;
 use crate::timeline::{ItemEdge, Lane, Mark, MarkKind, Timeline};
-use crate::{Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, Track, endpoint_title, exact_span};
+use crate::{Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, Track, endpoint_title, rounded_span};
 
 impl Track {
     /// The timeline with one more mark for each move. A move is given as the `seq` of its first event, its replica and
@@ -76,7 +76,7 @@ impl Film {
             );
         }
         match main_frame.change {
-            FrameChange::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", exact_span(ms)),
+            FrameChange::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", rounded_span(ms)),
             FrameChange::Starts if last_frame.running() > 1 => {
                 format!("{name} starts the job too, so now both are running it.")
             }

@@ -4,7 +4,7 @@ use domain::machine::TaskState;
 use domain::outcome::{Payment, TickOutcome, TickResult};
 
 use crate::caption::{join_names, lock_left_behind};
-use crate::short_text::span;
+use crate::short_text::rough_span;
 use crate::{AppFault, BankRefusal, ClaimState, Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, WorkloadKind};
 
 struct OutcomeExplainer<'a> {
@@ -170,7 +170,7 @@ impl OutcomeExplainer<'_> {
             self.failure_cause(&self.film.frames[..self.frame_of(payment).unwrap_or(0)]).map(|cause| cause + ".");
         let paid = match payment.delay_ms {
             ..1000 => format!("{}.", self.payment_clause(payment)),
-            ms => format!("{}, {} late.", self.payment_clause(payment), span(ms)),
+            ms => format!("{}, {} late.", self.payment_clause(payment), rough_span(ms)),
         };
         let crash = self.has_crashed_after(payment).then(|| format!("Then {} crashed.", payment.attempt.replica));
         [cause, Some(paid), crash, self.refusal_sentence()].into_iter().flatten().collect::<Vec<_>>().join(" ")

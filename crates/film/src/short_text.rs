@@ -18,6 +18,8 @@ const MAX_COMMAND_CHARS: usize = 135;
 /// The most characters in an entry of a journal, and in its result.
 pub(crate) const ENTRY_CHARS: usize = 120;
 const MAX_RESULT_CHARS: usize = 12;
+const MINUTE_MS: u64 = 60_000;
+const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 
 pub fn euros(amount: u64) -> String {
     match amount {
@@ -26,47 +28,69 @@ pub fn euros(amount: u64) -> String {
     }
 }
 
-/// A duration in tenths of a second, or in minutes, hours and days if it is long.
-pub fn seconds(ms: i64) -> String {
-    match ms.max(0) {
-        ms @ ..99_950 => format!("{}.{} s", (ms + 50) / 1000, (ms + 50) % 1000 / 100),
-        ms => match ms.saturating_add(30_000) / 60_000 {
-            minutes @ ..=120 => format!("{minutes} min"),
-            minutes if minutes % 60 == 0 => hours(minutes.unsigned_abs() / 60),
-            minutes => format!("{} {} min", hours(minutes.unsigned_abs() / 60), minutes % 60),
-        },
-    }
-}
-
-/// A length of time as somebody would say it.
+/// A length of time, exactly: `250 ms`, `1.5 s`, `100 s`, `2 h 30 min`. Two lengths never get the same words.
 pub fn span(ms: u64) -> String {
+    if (1..1000).contains(&ms) {
+        return format!("{ms} ms");
+    }
+    if ms < 2 * MINUTE_MS && ms != MINUTE_MS {
+        let fraction = format!(".{:03}", ms % 1000);
+        return format!("{}{} s", ms / 1000, fraction.trim_end_matches('0').trim_end_matches('.'));
+    }
+
+    let days = if ms < 2 * DAY_MS { "day" } else { "days" };
+    let mut parts = Vec::new();
+    let mut rest_ms = ms;
+    for (unit_ms, name) in [(DAY_MS, days), (60 * MINUTE_MS, "h"), (MINUTE_MS, "min")] {
+        if rest_ms >= unit_ms {
+            parts.push(format!("{} {name}", rest_ms / unit_ms));
+        }
+        rest_ms %= unit_ms;
+    }
+    if rest_ms > 0 {
+        parts.push(span(rest_ms));
+    }
+    parts.join(" ")
+}
+
+/// A length of time that was measured. Its last digits would differ between runs of the same script.
+pub fn rounded_span(ms: u64) -> String {
+    span(rounded_ms(ms))
+}
+
+/// The reading of a timer that is running. It keeps its width by always having tenths, until it is long.
+pub fn seconds(ms: i64) -> String {
+    let ms = ms.max(0).unsigned_abs();
+    if ms < 2 * MINUTE_MS - 50 {
+        let tenths = (ms + 50) / 100;
+        return format!("{}.{} s", tenths / 10, tenths % 10);
+    }
+
+    rough_span(ms)
+}
+
+/// Like [`rounded_span`], but within a hundredth of whole minutes it is those. A long lease has lost a moment by the time
+/// it is read, and a late payment has gained one.
+pub(crate) fn rough_span(ms: u64) -> String {
+    let minutes_ms = nearest_ms(ms, MINUTE_MS);
+    let is_near = minutes_ms.abs_diff(ms) <= (ms / 100).min(10_000);
+    if is_near { span(minutes_ms) } else { rounded_span(ms) }
+}
+
+pub(crate) fn rounded_ms(ms: u64) -> u64 {
     match ms {
-        ..1000 => format!("{ms} ms"),
-        1000..7_200_000 => seconds(ms.cast_signed()).replace(".0 ", " "),
-        _ => hours(ms.saturating_add(1_800_000) / 3_600_000),
+        ..1000 => ms,
+        1000..10_000 => nearest_ms(ms, 100),
+        _ => whole_seconds_ms(ms),
     }
 }
 
-fn hours(count: u64) -> String {
-    match (count / 24, count % 24) {
-        (..2, _) => format!("{count} h"),
-        (days, 0) => format!("{days} days"),
-        (days, rest) => format!("{days} days {rest} h"),
-    }
+pub(crate) fn whole_seconds_ms(ms: u64) -> u64 {
+    nearest_ms(ms, 1000)
 }
 
-/// Like [`span`], but never rounds seconds away. This is for a time that somebody has chosen, or that a test case is about.
-pub fn exact_span(ms: u64) -> String {
-    let seconds = ms.saturating_add(500) / 1000;
-    if (100..7200).contains(&seconds) && !seconds.is_multiple_of(60) {
-        return format!("{} min {} s", seconds / 60, seconds % 60);
-    }
-    span(ms)
-}
-
-/// The length of a pause. In a long one, the tenths of a second would differ between runs of the same script.
-pub fn pause_span(ms: u64) -> String {
-    span(if ms < 10_000 { ms } else { ms.saturating_add(500) / 1000 * 1000 })
+fn nearest_ms(ms: u64, unit_ms: u64) -> u64 {
+    ms.saturating_add(unit_ms / 2) / unit_ms * unit_ms
 }
 
 pub(crate) fn clipped(text: &str, max_chars: usize) -> String {
@@ -270,14 +294,12 @@ mod tests {
 
     #[test]
     fn times_and_amounts() {
-        assert_eq!([-5, 2_951, 99_949, 3_600_000].map(seconds), ["0.0 s", "3.0 s", "99.9 s", "60 min"]);
-        assert_eq!([86_400_000, 174_000_000].map(seconds), ["24 h", "2 days 20 min"]);
-        assert_eq!([86_400_000, 180_000_000, 604_800_000].map(span), ["24 h", "2 days 2 h", "7 days"]);
-        assert_eq!(seconds(604_800_000), "7 days");
-        assert_eq!(
-            [90_000, 100_000, 301_000, 599_998, 7_230_000].map(exact_span),
-            ["90 s", "1 min 40 s", "5 min 1 s", "10 min", "2 h"]
-        );
+        assert_eq!([-5, 2_951, 100_000, 149_900].map(seconds), ["0.0 s", "3.0 s", "100.0 s", "2 min 30 s"]);
+        assert_eq!([597_000, 574_000, 174_000_000].map(seconds), ["10 min", "9 min 34 s", "2 days 20 min"]);
+        assert_eq!([0, 250, 1250, 60_000, 62_000].map(span), ["0 s", "250 ms", "1.25 s", "1 min", "62 s"]);
+        assert_eq!([100_000, 301_000, 9_000_000].map(span), ["100 s", "5 min 1 s", "2 h 30 min"]);
+        assert_eq!([86_400_000, 180_000_000].map(span), ["1 day", "2 days 2 h"]);
+        assert_eq!([519, 2_951, 599_998].map(rounded_span), ["519 ms", "3 s", "10 min"]);
         assert_eq!([7_203_650, -1000].map(time_of_day), ["02:00:03.6", "23:59:59.0"]);
         assert_eq!([0, AMOUNT, 1_002_003].map(euros), ["€0", "€48,200", "€1,002,003"]);
     }

@@ -206,7 +206,7 @@ fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirem
         && let Some((at, after_ms)) = find_lock_lost_during_job(events)
     {
         let why = "The store took the lock from A while A was still working, so B can run the job at the same time.";
-        let observed = format!("A lost the lock {} into its job.", film::span(after_ms));
+        let observed = format!("A lost the lock {} into its job.", film::rounded_span(after_ms));
         return violation(REASON_LOST_LOCK, why, "A holds the lock until its job ends.", observed, at);
     }
     if story.forbids_duplicates

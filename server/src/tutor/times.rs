@@ -206,7 +206,7 @@ impl LockTimesState {
             let index = film::LogIndex::of(&log);
             let job = &finished.verdict.ticks.first()?.slot.schedule;
             let window = TickIndex::of(&log, &index).around(job, 0, finished.verdict.ticks.len());
-            window.timeline(&log, &index, &finished.verdict.ticks, None)
+            window.timeline(&log, &index, &finished.verdict.ticks)
         };
         let drawn = tokio::task::spawn_blocking(draw).await.ok().flatten();
         Ok((findings, drawn.ok_or("The run’s timeline could not be drawn.")?.0))

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ::film::timeline::{
     ItemEdge, Lane, MarkKind, TickIndex, Timeline, TimelineItem, TimelinePosition, TimelineStack, Until,
 };
-use ::film::{Film, Focus, FrameChange, LogIndex, StoreKind, WorkloadKind, pause_span};
+use ::film::{Film, Focus, FrameChange, LogIndex, StoreKind, WorkloadKind, rounded_span};
 use domain::application::Note;
 use domain::event::{Event, Fault, Kind, ProcessName, in_force};
 use domain::judge::{Job, Judge, Verdict};
@@ -136,7 +136,7 @@ fn durations(film: &Film, log: &[Event]) -> Checked {
         else {
             continue;
         };
-        let words = format!("paused for {}", pause_span(ms.unsigned_abs()));
+        let words = format!("paused for {}", rounded_span(ms.unsigned_abs()));
         let says_so = marks
             .iter()
             .any(|mark| (mark.seq, mark.edge) == (frame.seq, ItemEdge::Ends) && mark.words.contains(&words));
@@ -219,7 +219,7 @@ fn windows(job: &str, log: &[Event], verdict: &Verdict) -> Checked {
     let mut next = Some(0);
     while let Some(number) = next {
         let window = ticks.around(job, number, 3);
-        let (timeline, _) = window.timeline(log, &index, &verdict.ticks, None).ok_or("a window has no timeline")?;
+        let (timeline, _) = window.timeline(log, &index, &verdict.ticks).ok_or("a window has no timeline")?;
         shown.extend(paid(&timeline).map(|(seq, ..)| seq));
         if number < 6 {
             labels(&timeline)?;

@@ -22,8 +22,7 @@ pub(super) fn answer_form(session: ExerciseSession, body: AnyView, footer_start:
             None => session.submit(),
         }
     };
-    let saved_label =
-        move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
+    let saved_label = move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::whole_second(ms)));
     let is_disabled = move || session.is_grading.get().then_some("true");
     let has_shortcut = matches!(session.task.read_value().answer_kind, AnswerKind::Code | AnswerKind::Lock(_));
     let action = format!("{}#h-result", session.path());

@@ -3,10 +3,11 @@
 use course::lesson::advice::JobStore;
 use course::lesson::advice::recipe::RecipeFile;
 use course::lesson::advice::recommendation::Recommendation;
-use course::lesson::times::duration::{self, words};
+use course::lesson::times::duration;
 use course::lesson::times::{
     FieldProblem, Findings, RunPlan, Suggestion, Times, TimesCase, TimesField, TimesForm, code, interval_late_ms,
 };
+use film::span;
 use film::timeline::{MarkKind, Timeline};
 
 use super::data::{FieldData, LockCode, TimesFinding, TimesPage, TimesRun, TimesRunResult, TimesRunStatus};
@@ -94,7 +95,7 @@ impl TimesRequest {
             status,
         };
         let fixed_lease_link = |times: Times| {
-            let label = format!("Compare it with the fixed lease of {}.", words(times.at_most_ms));
+            let label = format!("Compare it with the fixed lease of {}.", span(times.at_most_ms));
             (address(times), label)
         };
         let mut query = query(&self.form);
@@ -133,12 +134,12 @@ impl TimesRequest {
             name: field.name().to_owned(),
             label: field.label().to_owned(),
             hint: field.hint().map(str::to_owned),
-            text: field.read(text).map_or_else(|_| text.to_owned(), words),
+            text: field.read(text).map_or_else(|_| text.to_owned(), span),
             problem: problem.map(|problem| problem.text.clone()),
             stop: (0..slider_values_ms.len())
                 .min_by_key(|stop| slider_values_ms[*stop].abs_diff(ms))
                 .unwrap_or_default(),
-            stops: slider_values_ms.into_iter().map(words).collect(),
+            stops: slider_values_ms.into_iter().map(span).collect(),
         }
     }
 }
@@ -166,7 +167,7 @@ fn renewal_step(file: &RecipeFile) -> RecipeStep {
 }
 
 fn interval_late(form: &TimesForm) -> Option<String> {
-    TimesField::Period.read(form.text(TimesField::Period)).ok().map(|period_ms| words(interval_late_ms(period_ms)))
+    TimesField::Period.read(form.text(TimesField::Period)).ok().map(|period_ms| span(interval_late_ms(period_ms)))
 }
 
 pub(crate) fn address(times: Times) -> String {

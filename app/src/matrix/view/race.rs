@@ -58,7 +58,7 @@ fn describe_run(state: MatrixState, track: usize, strategy: &str) -> RunDescript
         let why = shown_cell.shown_result().and_then(|result| result.why.clone());
         let why = why.or(shown_cell.lack.map(|lack| lack.hint().replace('`', "")));
         let takeover_ms = shown_cell.shown_result().and_then(|result| result.figures.as_ref()?.takeover_ms);
-        let takeover = takeover_ms.map(|ms| format!("The takeover took {}. ", film::span(ms)));
+        let takeover = takeover_ms.map(|ms| format!("The takeover took {}. ", film::rounded_span(ms)));
         view! { <p class="oc-notes">{takeover}{why}</p> }
     };
     let watch_alone_link = move || {

@@ -172,7 +172,7 @@ fn late_repeat_notice(state: ViewState) -> AnyView {
             run.verdict().ticks.iter().rfind(|tick| tick.slot == slot).map_or(0, |tick| tick.payments.len())
         });
         let paid = TickOutcome::Twice.title_with_payments(payments as u32).to_lowercase();
-        let title = format!("The tick of {} was {paid}", words::clock(slot.fire_ms - slot.fire_ms.rem_euclid(1000)));
+        let title = format!("The {} tick of {} was {paid}", words::whole_second(state.time_of(&slot)), slot.schedule);
         let watch = move |_| {
             dismissed_repeat.set(repeat.get());
             state.replay_tick(slot.clone());

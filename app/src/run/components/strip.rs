@@ -163,7 +163,7 @@ fn tick_strip(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
         let strike = state.subject.read_value().strike_at(fire_ms);
         let time = move || {
             let time_ms = state.time_of(&slot.read_value());
-            if spans_days() { words::date(time_ms) } else { words::clock(time_ms - time_ms.rem_euclid(1000)) }
+            if spans_days() { words::date(time_ms) } else { words::whole_second(time_ms) }
         };
         view! {
             <button class="lab-tick" aria-pressed=move || (current_fire_ms.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>

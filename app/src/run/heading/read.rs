@@ -107,7 +107,7 @@ impl RunHeading {
             sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
             BreachSummary { promise: breach.symptom.promise(), seq: breach.seq, sentence }
         });
-        let lease = words::rough_duration(run.setup.lease_ms.saturating_mul(1000));
+        let lease = film::span(run.setup.lease_ms);
         let facts = vec![pair("Lock", &film::lock_title(&run.setup.strategy)), pair("Lease", &lease)];
         RunHeading { facts, subject: Subject::Calls(breaches.collect()), advice, ..self }
     }

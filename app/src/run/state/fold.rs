@@ -45,14 +45,13 @@ impl RunProjection {
 
     /// Keeps only what names the run, and its place in the log.
     fn reset_after_undo(&mut self) {
-        let RunProjection { run, title, is_lab, incident, origin_us, wall_ms, seq, at_us, judge, steps, .. } =
+        let RunProjection { run, title, is_lab, incident, wall_ms, seq, at_us, judge, steps, .. } =
             std::mem::take(self);
         *self = RunProjection {
             run,
             title,
             is_lab,
             incident,
-            origin_us,
             wall_ms,
             seq,
             at_us,
@@ -92,7 +91,6 @@ impl RunProjection {
             Kind::Began { run, name, tag, title, wall_ms, setup, catalog, is_live, .. } => {
                 self.run.clone_from(run);
                 self.title.clone_from(title);
-                self.origin_us = at_us;
                 self.incident = Incident::named(name);
                 self.is_lab = tag.is_none() && *is_live == Some(true);
                 self.wall_ms = *wall_ms;

@@ -25,6 +25,7 @@ use domain::event::{CloseReason, EndReason, Event, Problem, Schedule};
 use domain::ids::{Endpoint, LockName, Slot};
 use domain::incident::Incident;
 use domain::judge::{Judge, Verdict};
+use domain::log_model::RunClock;
 use domain::machine::LockState;
 use domain::setup::{Gated, Setup};
 use domain::situation::Situation;
@@ -58,8 +59,6 @@ pub struct RunProjection {
     pub is_lab: bool,
     /// The incident with which the run began.
     pub incident: Option<Incident>,
-    /// When the run began.
-    pub origin_us: u64,
     /// When the run began by the wall clock, in milliseconds since the Unix epoch.
     pub wall_ms: i64,
     /// The sequence number of the last applied event, or 0 before the first event.
@@ -107,7 +106,11 @@ impl RunProjection {
     /// How long the run has lasted, with the time that it has skipped. An Undo repeats the time before it, so that
     /// counts once.
     pub fn ms_with_skips(&self) -> u64 {
-        self.judge.ms_between(self.setup_periods.first().map_or(self.origin_us, |period| period.from_us), self.at_us)
+        self.clock().ms_between(self.setup_periods.first().map_or(self.at_us, |period| period.from_us), self.at_us)
+    }
+
+    pub fn clock(&self) -> &RunClock {
+        self.judge.clock()
     }
 
     /// Compute a run's state from all of its events.

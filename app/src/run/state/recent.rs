@@ -55,7 +55,7 @@ impl LoggedAction {
 }
 
 fn shifted_clock(owner: &str, shift_ms: i64) -> String {
-    let time = film::exact_span(shift_ms.unsigned_abs());
+    let time = film::span(shift_ms.unsigned_abs());
     match shift_ms {
         ..0 => format!("set the clock of {owner} back by {time}"),
         0 => format!("set the clock of {owner} right"),

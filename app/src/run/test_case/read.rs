@@ -6,6 +6,7 @@ use course::homework::test_case::ExerciseSettings;
 use domain::action::{Action, Wait};
 use domain::event::{Event, Kind, Reply, RunKind, Source};
 use domain::ids::Endpoint;
+use domain::log_model::RunClock;
 
 use super::StepLine;
 use super::store::StoreTracker;
@@ -14,12 +15,12 @@ use super::words::{self, StepVerb};
 /// Extracts the steps of a homework test case from its events. Returns `None` for any other kind of run.
 pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<StepLine>> {
     let first = events.next()?;
-    let Kind::Began { tag, wall_ms, .. } = &first.kind else { return None };
+    let Kind::Began { tag, .. } = &first.kind else { return None };
     let settings = course::homework::settings(RunKind::Homework.subject(tag.as_deref())?.split('/').next()?)?;
     let mut reader = StepReader {
         settings,
         store: StoreTracker::new(settings),
-        clock_offset_ms: wall_ms.saturating_sub((first.at_us / 1000).cast_signed()),
+        clock: RunClock::of([first]),
         replicas_in_transaction: BTreeSet::new(),
         replicas_with_uncommitted_rows: BTreeSet::new(),
     };
@@ -34,8 +35,7 @@ pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step
 struct StepReader {
     settings: &'static ExerciseSettings,
     store: StoreTracker,
-    /// How far the wall clock is ahead of the log's.
-    clock_offset_ms: i64,
+    clock: RunClock,
     replicas_in_transaction: BTreeSet<String>,
     /// The replicas that have changed or locked a row in their open transaction.
     replicas_with_uncommitted_rows: BTreeSet<String>,
@@ -65,7 +65,7 @@ impl StepReader {
     }
 
     fn wall_ms(&self, event: &Event) -> i64 {
-        (event.at_us / 1000).cast_signed().saturating_add(self.clock_offset_ms)
+        self.clock.wall_ms(event.at_us).unwrap_or_default()
     }
 
     fn add_event(&mut self, step: &mut StepLine, verb: StepVerb, event: &Event) {

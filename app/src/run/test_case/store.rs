@@ -62,7 +62,7 @@ impl StoreTracker {
         let owner = self.token_owners.get(&token).cloned();
         let label = owner.as_ref().map_or_else(|| "value".to_owned(), |name| format!("{name}’s token"));
         let expires =
-            u64::try_from(pttl_ms).map_or_else(|_| "never".to_owned(), |ms| format!("in {}", film::exact_span(ms)));
+            u64::try_from(pttl_ms).map_or_else(|_| "never".to_owned(), |ms| format!("in {}", film::rounded_span(ms)));
         self.record_change(quoted(key), vec![(label, token), ("expires".to_owned(), expires)], owner);
     }
 

@@ -40,9 +40,7 @@ impl StepVerb {
 pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
     let (kind, action) = match action {
         Action::Session(fields) => return session_step(fields, settings),
-        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => {
-            (StepKind::Time, format!("{} pass", film::exact_span(*ms)))
-        }
+        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => (StepKind::Time, format!("{} pass", film::span(*ms))),
         Action::Sql(sql) => (StepKind::Request, trace::note(sql).unwrap_or(sql).to_owned()),
         Action::Redis { command, .. } if command.starts_with("DEL") => {
             (StepKind::Request, "releases the lock".to_owned())
@@ -84,7 +82,7 @@ fn session_step(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -
 fn argument_text(value: &Value) -> String {
     match value.get("clock_ms").and_then(Value::as_i64) {
         Some(0) => "on time".to_owned(),
-        Some(ms) => format!("{} {}", film::exact_span(ms.unsigned_abs()), if ms > 0 { "ahead" } else { "behind" }),
+        Some(ms) => format!("{} {}", film::span(ms.unsigned_abs()), if ms > 0 { "ahead" } else { "behind" }),
         None => quoted(&plain_text(value)),
     }
 }

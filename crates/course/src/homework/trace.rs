@@ -21,7 +21,7 @@ pub fn without_note(sql: &str) -> &str {
 /// A timestamp as its distance from `now_ms`, such as "in 30 s". `None` if the value is no timestamp.
 pub fn relative_time(value: &str, now_ms: i64) -> Option<String> {
     let ahead_ms = DateTime::parse_from_rfc3339(value).ok()?.timestamp_millis().saturating_sub(now_ms);
-    let span = film::exact_span(ahead_ms.unsigned_abs());
+    let span = film::span(ahead_ms.unsigned_abs());
     Some(if ahead_ms > 0 { format!("in {span}") } else { format!("{span} ago") })
 }
 

@@ -85,7 +85,7 @@ pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
 /// Whether a holder stood still for a whole lease, as it does when a learner lets the lease run out.
 fn outlasted_lease(view: &FactsView, holder: &AttemptFacts) -> bool {
     let took_ms =
-        view.facts.timing.ms_between(holder.held_us().unwrap_or(0), holder.finished_us().unwrap_or(view.facts.now_us));
+        view.facts.clock.ms_between(holder.held_us().unwrap_or(0), holder.finished_us().unwrap_or(view.facts.now_us));
     holder
         .expected_times
         .is_some_and(|expected_times| expected_times.work_ms.is_some() && took_ms >= expected_times.late_after_ms)
@@ -105,7 +105,7 @@ fn classify_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Dist
         Fault::Pause { process: ProcessName::Replica(_) } => {
             let until_us = span.ended.map_or(view.facts.now_us, |ended| ended.at_us);
             let outlasts_lease = |attempt: &AttemptFacts| {
-                Some(view.facts.timing.ms_between(attempt.began_us, until_us) >= attempt.expected_times?.late_after_ms)
+                Some(view.facts.clock.ms_between(attempt.began_us, until_us) >= attempt.expected_times?.late_after_ms)
             };
             match holder.and_then(|attempt| outlasts_lease(attempt)) {
                 Some(true) => Disturbance::Incident(Incident::LongPause),

@@ -20,7 +20,7 @@ use crate::event::{
     Binding, CommandName, EffectAnswer, EndReason, Event, Fault, Kind, LoggedName, Param, ProcessName, Reply,
 };
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
-use crate::log_model::{Attempt, FaultSpan, Faults, Moment, ProcessRecords, SettledEffect, token_in};
+use crate::log_model::{Attempt, FaultSpan, Faults, Moment, ProcessRecords, RunClock, SettledEffect, token_in};
 
 fn takes_lock(name: CommandName) -> bool {
     matches!(name, CommandName::Acquire | CommandName::Rescue)
@@ -174,8 +174,7 @@ pub(super) struct Facts {
     pub broken_off_seq: Option<u64>,
     /// When the lab itself first failed, and why.
     pub lab_failure: Option<(u64, String)>,
-    /// The start of the run as `(monotonic microseconds, wall-clock milliseconds)`.
-    began: Option<(u64, i64)>,
+    pub clock: RunClock,
     /// The facts about each attempt. Checkpoints share the attempts that have not changed between them.
     pub attempts: BTreeMap<AttemptId, Arc<AttemptFacts>>,
     pub processes: ProcessRecords,
@@ -214,12 +213,6 @@ impl Facts {
         all.filter(|((name, _), incarnation)| self.death(name, **incarnation).is_none()).map(|((_, slot), _)| slot)
     }
 
-    /// Converts a time of the machine's wall clock to the log's clock.
-    pub fn log_time_us(&self, wall_ms: i64) -> Option<u64> {
-        let (began_us, began_ms) = self.began?;
-        Some(began_us.saturating_add_signed(wall_ms.saturating_sub(began_ms).saturating_mul(1000)))
-    }
-
     /// Whether a network fault or a paused process may still be delaying a message. Delayed messages are assumed to
     /// arrive within `within_us` after the fault ends.
     pub fn can_still_arrive(&self, within_us: u64) -> bool {
@@ -230,18 +223,18 @@ impl Facts {
 
     /// The machine's wall clock at the latest time in the log, in milliseconds.
     pub fn wall_ms(&self) -> Option<i64> {
-        let (began_us, wall_ms) = self.began?;
-        Some(wall_ms.saturating_add_unsigned(self.now_us.saturating_sub(began_us) / 1000))
+        self.clock.wall_ms(self.now_us)
     }
 
     pub fn apply(&mut self, event: &Event) {
         if matches!(event.kind, Kind::Undone { .. }) {
-            *self = Facts::default();
+            *self = Facts { clock: std::mem::take(&mut self.clock), ..Facts::default() };
         }
         self.now_us = self.now_us.max(event.at_us);
         if let (None, Some(why)) = (&self.lab_failure, event.kind.lab_failure()) {
             self.lab_failure = Some((event.at_us, why.to_owned()));
         }
+        self.clock.apply(event);
         self.processes.apply(event);
         self.faults.apply(event);
         self.timing.apply(event);
@@ -256,7 +249,6 @@ impl Facts {
                 trusted.for_each(|facts| Arc::make_mut(facts).attempt.apply_time_skip(event.at_us, *ms));
             }
             Kind::BrokenOff { .. } => self.broken_off_seq = Some(event.seq),
-            Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
             Kind::Ended { why } => {
                 self.ended = Some(at);
                 self.end_reason = Some(*why);

@@ -38,7 +38,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::Event;
 use crate::ids::{AttemptId, Slot};
-use crate::log_model::{Grant, SettledEffect};
+use crate::log_model::{Grant, RunClock, SettledEffect};
 use crate::machine::Outcome;
 use crate::outcome::{Summary, TickResult};
 pub use disturbances::Disturbance;
@@ -115,9 +115,8 @@ impl Judge {
         (open_slots(&later) != open_slots(&self.facts)).then_some(later.now_us)
     }
 
-    /// The time between two moments of the log, with the time that was skipped in between.
-    pub fn ms_between(&self, from_us: u64, until_us: u64) -> u64 {
-        self.facts.timing.ms_between(from_us, until_us)
+    pub fn clock(&self) -> &RunClock {
+        &self.facts.clock
     }
 
     pub fn lab_failure(&self) -> Option<&str> {
@@ -197,7 +196,7 @@ impl<'a> FactsView<'a> {
     }
 
     fn takeovers_with_skips_ms(&self) -> Vec<Option<u64>> {
-        takeover::measure(self, |from_us, until_us| self.facts.timing.ms_between(from_us, until_us))
+        takeover::measure(self, |from_us, until_us| self.facts.clock.ms_between(from_us, until_us))
     }
 
     /// Whether the attempt began in the judged period. An unknown attempt counts too.

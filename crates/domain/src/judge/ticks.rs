@@ -140,16 +140,17 @@ impl<'a> TickFacts<'a> {
     fn delay_ms(&self, facts: &Facts, payer: &AttemptFacts, effect: &SettledEffect) -> Option<u64> {
         let expected_times = payer.expected_times?;
         let due_us = match expected_times.follows_wall_clock {
-            true => facts.log_time_us(effect.slot.fire_ms)?,
+            true => facts.clock.log_time_us(effect.slot.fire_ms)?,
             false => self.due_us(facts, &effect.slot)?,
         };
         // A script may move its clock and skip time for the same wait, so the two do not add up.
-        let scripted_ms = facts.timing.scripted_ms_since(&effect.slot, effect.at.at_us);
+        let chosen_ms = facts.clock.chosen_ms(effect.at.at_us).unwrap_or(i64::MIN);
+        let scripted_ms = u64::try_from(chosen_ms.saturating_sub(effect.slot.fire_ms)).unwrap_or(0);
         Some(match expected_times.work_ms {
             Some(work_ms) => {
-                facts.timing.ms_between(due_us, effect.at.until_us).max(scripted_ms).saturating_sub(work_ms)
+                facts.clock.ms_between(due_us, effect.at.until_us).max(scripted_ms).saturating_sub(work_ms)
             }
-            None => facts.timing.ms_between(due_us, payer.began_us),
+            None => facts.clock.ms_between(due_us, payer.began_us),
         })
     }
 
@@ -158,7 +159,7 @@ impl<'a> TickFacts<'a> {
             self.first_attempt_us.get(id.replica.as_str()).is_some_and(|first_us| *first_us < payer.began_us);
         let is_takeover = self.abandoned_us.zip(payer.held_us()).is_some_and(|(ended_us, held_us)| ended_us < held_us);
         match facts.timing.retry_after_ms().zip(self.began_us()) {
-            Some((after_ms, began_us)) => is_takeover || facts.timing.ms_between(began_us, payer.began_us) > after_ms,
+            Some((after_ms, began_us)) => is_takeover || facts.clock.ms_between(began_us, payer.began_us) > after_ms,
             None => is_second_try || is_takeover,
         }
     }

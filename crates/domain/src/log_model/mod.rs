@@ -3,12 +3,14 @@
 //! Whatever follows attempts builds on these types. Events may arrive late (by seconds, if a replica is paused), so
 //! nothing here depends on the order in which events of different sources arrive.
 //!
+//! - [`RunClock`]: the time of each event and tick, with the time that the run has skipped.
 //! - [`Attempt`]: slot, lock, grant, critical section and outcome of one attempt.
 //! - [`ProcessRecords`]: the processes of all replicas.
 //! - [`Faults`]: past and present faults.
 //! - [`LockReading`] and [`SettledEffect`]: a lock's state in its store, and whether a job's write was accepted.
 
 mod attempt;
+mod clock;
 mod fault;
 mod moves;
 mod process;
@@ -17,6 +19,7 @@ mod report;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 pub use attempt::{Attempt, Grant};
+pub use clock::RunClock;
 pub use fault::{FaultSpan, Faults};
 pub use process::{ProcessRecord, ProcessRecords};
 pub use report::{LockReading, SettledEffect};

@@ -132,13 +132,18 @@ impl FilmBuilder {
     pub(super) fn change_process(&mut self, name: &str, state: ProcessState) {
         let is_new = self.current.replica(name).is_none();
         let now_ms = self.current.time_ms;
+        let paused_ms = match self.replica(name).health {
+            Health::Paused { since_ms } => Some(self.film.clock.story_ms(since_ms, now_ms).cast_signed()),
+            _ => None,
+        };
+
         let replica = self.replica(name);
         let change = match (state, replica.health) {
             (ProcessState::Started, _) if is_new => FrameChange::Joined,
             // The fault has the frame.
             (ProcessState::Stopped, Health::Up) => return replica.health = Health::Paused { since_ms: now_ms },
-            (ProcessState::Continued, Health::Paused { since_ms: began_ms }) => {
-                replica.paused_ms = Some(now_ms.saturating_sub(began_ms));
+            (ProcessState::Continued, Health::Paused { .. }) => {
+                replica.paused_ms = paused_ms;
                 replica.health = Health::Up;
                 FrameChange::Resumed
             }

@@ -29,7 +29,7 @@ use domain::machine::Outcome;
 use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::strategy::Commands;
 
-use crate::clock::{self, OPENING_MS, StageClock};
+use crate::clock::{OPENING_MS, StageClock};
 use crate::excerpt::{LogExcerpt, covers};
 use crate::fleet::StepScope;
 use crate::focus::slot_of;
@@ -257,13 +257,7 @@ impl FilmBuilder {
             if !self.current.ticks.is_empty() {
                 self.clear_evidence();
             }
-            // A tick that is fired by hand takes its time from a clock that knows nothing of skipped time.
-            let follows_clock = self.film.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
-            self.current.tick_times.push(if follows_clock {
-                clock::tick_ms(slot.fire_ms, self.current.time_ms)
-            } else {
-                slot.fire_ms
-            });
+            self.current.tick_times.push(self.film.clock.tick_ms(slot));
             self.current.ticks.push(slot.fire_ms);
             self.current.tallies.push(Tally::default());
         }

@@ -10,7 +10,7 @@ use domain::strategy::own::protocol::Loss;
 use super::FilmBuilder;
 use crate::in_flight::blocks;
 use crate::replicas::bank_reply;
-use crate::short_text::{self, span};
+use crate::short_text::{self, rounded_span, span};
 use crate::{FrameChange, JournalEntry, JournalEntryKind, MessageAnswer, MessageVerb, WireMessage, WorkloadKind};
 
 /// How many entries each of the three lists on an application's card has room for.
@@ -116,7 +116,7 @@ impl FilmBuilder {
     pub(super) fn note_arrival(&mut self, name: &str) {
         let now_ms = self.current.time_ms;
         if let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.kind == JournalEntryKind::Stuck) {
-            entry.text = format!("stuck for {}", span(now_ms.abs_diff(entry.time_ms)));
+            entry.text = format!("stuck for {}", rounded_span(now_ms.abs_diff(entry.time_ms)));
         }
     }
 

@@ -8,7 +8,7 @@ use domain::strategy::Anchor;
 
 use super::{CaptionContext, capitalized, join_names};
 use crate::in_flight::link_of;
-use crate::short_text::exact_span;
+use crate::short_text::span;
 use crate::{StoreKind, WorkloadKind, endpoint_title};
 
 impl CaptionContext<'_> {
@@ -36,12 +36,12 @@ impl CaptionContext<'_> {
             }
             Fault::Cut { .. } => format!("The network cuts {near_end} off from {far_end}, and neither side is told."),
             Fault::Delay { ms, jitter_ms: 0, .. } => {
-                format!("Messages between {near_end} and {far_end} now take {} longer.", exact_span(*ms))
+                format!("Messages between {near_end} and {far_end} now take {} longer.", span(*ms))
             }
             Fault::Delay { ms, jitter_ms, .. } => {
                 format!(
                     "Messages between {near_end} and {far_end} now take up to {} longer.",
-                    exact_span(ms.saturating_add(*jitter_ms))
+                    span(ms.saturating_add(*jitter_ms))
                 )
             }
             Fault::Hold { endpoint, .. } if endpoint.primary().is_some() => {
@@ -57,11 +57,11 @@ impl CaptionContext<'_> {
             Fault::ErrorReply { error, .. } => format!("{near_end}’s request to {far_end} fails with {error}."),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
-                format!("{name}’s clock is now {} {side}.", exact_span(shift_ms.unsigned_abs()))
+                format!("{name}’s clock is now {} {side}.", span(shift_ms.unsigned_abs()))
             }
             Fault::NodeClock { node, shift_ms } => {
                 let (side, when) = if *shift_ms < 0 { ("back", "later") } else { ("ahead", "sooner") };
-                let jump = exact_span(shift_ms.unsigned_abs());
+                let jump = span(shift_ms.unsigned_abs());
                 format!("The clock of {} jumps {jump} {side}, so its keys expire {when}.", self.title(*node))
             }
             Fault::Failover { node } => {

@@ -15,7 +15,7 @@ use domain::strategy::{self, Anchor, LockAt};
 
 use crate::{
     BankRefusal, ClaimState, Frame, FrameChange, Health, LockWait, MessageVerb, ReplicaSnapshot, StageConfig,
-    StoreKind, WorkloadKind, exact_span, seconds,
+    StoreKind, WorkloadKind, rounded_span, seconds,
 };
 
 /// Everything that the caption of one frame is made from.
@@ -117,7 +117,7 @@ impl CaptionContext<'_> {
             FrameChange::Drains => format!("A deployment asks {replica_names} to finish up and leave."),
             FrameChange::Exited => format!("{name} has shut down."),
             FrameChange::Cancelled => format!("The job on {replica_names} is cancelled."),
-            FrameChange::TimeSkips(ms) => format!("The clock moves on by {}.", exact_span(ms)),
+            FrameChange::TimeSkips(ms) => format!("The clock moves on by {}.", rounded_span(ms)),
             FrameChange::Restarted => format!("{name} is started again, and remembers nothing."),
             FrameChange::TimePasses if !self.replica.is_alive() => {
                 format!("{store} cannot tell that {name} is dead, so everybody has to wait.")

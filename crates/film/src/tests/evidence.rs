@@ -85,7 +85,7 @@ fn a_tick_after_skipped_time_is_named_by_the_clock() {
     assert_eq!((frame.tick_name(1).as_str(), frame.skipped_ms), ("00:12", 600_000));
     let alone = Film::focused(&log.events, &Focus::Tick(log::slot(2)), &[]).unwrap().frames.pop().unwrap();
     assert_eq!((alone.tick_name(0).as_str(), alone.skipped_ms), ("00:12", 0));
-    assert_eq!(time_of_day(LogIndex::of(&log.events).time_of(&log::slot(2))), "00:12:00.0");
+    assert_eq!(time_of_day(log.judge().clock().tick_ms(&log::slot(2))), "00:12:00.0");
 }
 
 #[test]

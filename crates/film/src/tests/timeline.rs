@@ -281,14 +281,11 @@ fn all_jobs(log: &TestLog) -> Vec<Timeline> {
     let ticks = TickIndex::of(&log.events, &index);
     let window = ticks.around(JOB, 0, 6);
     let windows = [vec![window.clone()], ticks.beside(&window, 6)].concat();
-    let read =
-        |shared| windows.iter().map(|window| window.timeline(&log.events, &index, &[], shared).unwrap()).collect();
-    let alone: Vec<(Timeline, StageClock)> = read(None);
-    read(StageClock::earliest(alone.iter().map(|(_, clock)| clock))).into_iter().map(|(timeline, _)| timeline).collect()
+    windows.iter().map(|window| window.timeline(&log.events, &index, &[]).unwrap().0).collect()
 }
 
 #[test]
-fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
+fn on_timers_all_jobs_count_a_skip() {
     for (first, second) in [(JOB, "backup"), ("backup", JOB)] {
         let mut log = TestLog::new(json!({ "strategy": "none", "cron": true }));
         log.job = first;
@@ -297,10 +294,35 @@ fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
         log.job = second;
         let all = all_jobs(log.pays(180_000, "A.1.3", 3, EffectAnswer::Accepted));
         let story = all.iter().flat_map(|timeline| timeline.list(None)).collect::<Vec<_>>().join("\n");
-        assert!(story.contains("00:02:00.0: timers ignore the skip: back to 00:02"), "{story}");
-        assert!((1..=3).all(|n| story.contains(&format!("00:0{n}:00.0: 00:0{n} tick"))), "{story}");
+        for time in ["00:01", "00:12", "00:13"] {
+            assert!(story.contains(&format!("{time}:00.0: {time} tick")), "{story}");
+        }
         assert_eq!(all[0].start_ms().abs_diff(all[1].start_ms()), 720_000);
     }
+}
+
+#[test]
+fn a_crash_before_a_skip_keeps_its_time_in_a_job_that_begins_after_it() {
+    let mut log = TestLog::new(json!({ "strategy": "none", "cron": true }));
+    log.by_timer = true;
+    log.strike(30_000, "kill", "B").step(31_000, elapse(600_000)).pays(60_000, "A.1.1", 1, EffectAnswer::Accepted);
+
+    assert_eq!(times(&log, MarkKind::Crash), ["00:00:30.0"]);
+    assert_eq!(film(&log).frames.last().unwrap().tick_name(0), "00:11");
+}
+
+#[test]
+fn a_busy_machine_changes_no_words_of_a_script() {
+    let story = |lag_ms: u64| {
+        let mut log = TestLog::new(json!({ "strategy": "none", "gated": { "yes": [] }, "lockstep": true }));
+        log.due(10, "A.1.1", 1).entered(11, "A.1.1").left(12 + lag_ms, "A.1.1");
+        log.step(20 + lag_ms, elapse(60_000)).due(30 + lag_ms, "B.1.1", 2).entered(31 + lag_ms, "B.1.1");
+        log.step(40 + lag_ms, elapse(64_000)).left(50 + 2 * lag_ms, "B.1.1");
+        timeline(&log).items().iter().map(|item| item.words[0].clone()).collect::<Vec<_>>()
+    };
+
+    assert_eq!(story(0), ["00:01 tick", "runs the job", "00:02 tick", "runs the job for 64 s"]);
+    assert_eq!(story(2400), story(0));
 }
 
 #[test]
@@ -311,7 +333,7 @@ fn by_hand_an_earlier_job_keeps_its_durations_beside_a_later_one() {
     log.process(40, "A.1.1", domain::event::ProcessState::Continued);
     log.job = JOB;
     let story = all_jobs(log.pays(100, "B.1.1", 1, EffectAnswer::Accepted))[1].list(None).join("\n");
-    assert!(story.contains("A: paused for 10 min") && !story.contains("timers"), "{story}");
+    assert!(story.contains("A: paused for 10 min"), "{story}");
 }
 
 #[test]
@@ -434,7 +456,7 @@ fn the_first_ticks_of_a_long_run_keep_every_replica_of_a_fleet() {
     }
     let index = LogIndex::of(&log.events);
     let window = TickIndex::of(&log.events, &index).around(JOB, 0, 5);
-    let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
+    let (timeline, _) = window.timeline(&log.events, &index, &log.results()).unwrap();
     assert_eq!(timeline.items().iter().filter(|item| item.kind == MarkKind::Skip).count(), 5 * 24);
     assert_eq!(timeline.ticks_left_out, (0, 25));
 }
@@ -448,7 +470,7 @@ fn a_window_counts_the_ticks_that_it_leaves_out() {
     let index = LogIndex::of(&log.events);
     let ticks = TickIndex::of(&log.events, &index);
     for (number, left_out) in [(0, (0, 14)), (10, (8, 6)), (19, (14, 0)), (99, (14, 0))] {
-        let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results(), None).unwrap();
+        let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results()).unwrap();
         assert_eq!(timeline.ticks_left_out, left_out);
         assert_eq!(timeline.marks.iter().filter(|mark| mark.kind == MarkKind::Paid).count(), 6, "around {number}");
     }
@@ -462,7 +484,7 @@ fn a_window_marks_a_pause_that_began_earlier_and_leaves_out_the_hold_of_the_next
     log.holds(200, "B.1.3", 3);
     let index = LogIndex::of(&log.events);
     let window = TickIndex::of(&log.events, &index).around(JOB, 1, 1);
-    let list = window.timeline(&log.events, &index, &log.results(), None).unwrap().0.list(None);
+    let list = window.timeline(&log.events, &index, &log.results()).unwrap().0.list(None);
     assert!(list[0].starts_with("Before ") && list[0].ends_with("A: paused."), "{list:#?}");
     assert!(list.last().unwrap().ends_with("B: pays."), "{list:#?}");
 }
@@ -477,7 +499,7 @@ fn a_window_does_not_take_the_release_of_a_later_tick_for_a_loss() {
         log.json(120, "link A postgres", "link_passed", passed);
         let index = LogIndex::of(&log.events);
         let window = TickIndex::of(&log.events, &index).around(JOB, 0, 1);
-        let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
+        let (timeline, _) = window.timeline(&log.events, &index, &log.results()).unwrap();
         let count = |kind| timeline.items().iter().filter(|item| item.kind == kind).count();
         assert_eq!((count(MarkKind::Hold), count(MarkKind::Loss)), (holds, 0), "{:#?}", timeline.list(None));
     }

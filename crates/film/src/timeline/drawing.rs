@@ -7,7 +7,7 @@ use super::items::{TimelineItem, items};
 use super::labels::{self, LabelPlacement, LabelRequest, PlacedLabels, TimelineLabel, is_pill, text_width, width_for};
 use super::lanes::Lanes;
 use super::{Alignment, ItemEdge, Lane, Mark, MarkKind, Timeline, TimelinePosition, Until};
-use crate::span;
+use crate::short_text::rough_span;
 
 pub const LANE_HEIGHT: f32 = 18.0;
 pub const ZOOM: &str = "zoomed in";
@@ -364,7 +364,7 @@ impl RunRenderer<'_> {
         let (words, end) = match item.until_ms {
             _ if item.kind != MarkKind::Hold || item.last.is_some() => return None,
             Some(until_ms) if until_ms > now_ms => {
-                (format!("{} left", span(until_ms.abs_diff(now_ms))), axis.x(until_ms))
+                (format!("{} left", rough_span(until_ms.abs_diff(now_ms))), axis.x(until_ms))
             }
             None if is_whole => ("still held".to_owned(), f32::INFINITY),
             _ => return None,

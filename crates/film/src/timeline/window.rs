@@ -111,21 +111,11 @@ impl TickWindow {
         self.left_out.0..self.left_out.0 + self.ticks.len()
     }
 
-    /// `results` are the judge's. `shared` is the earliest clock of the jobs on one axis. Also returns the clock, which
-    /// tells where any other event lies.
-    pub fn timeline(
-        &self,
-        log: &[Event],
-        index: &LogIndex,
-        results: &[TickResult],
-        shared: Option<&StageClock>,
-    ) -> Option<(Timeline, StageClock)> {
+    /// `results` are the judge's. Also returns the clock, which tells where any other event lies.
+    pub fn timeline(&self, log: &[Event], index: &LogIndex, results: &[TickResult]) -> Option<(Timeline, StageClock)> {
         let part = index.part_with(log, &self.ticks);
         let excerpt = LogExcerpt::of_ticks(&part, &self.job, &self.ticks)?;
-        let mut clock = StageClock::of_log(&part, &excerpt)?;
-        if let Some(shared) = shared {
-            clock = clock.aligned_with(shared);
-        }
+        let clock = StageClock::of(&index.clock, &excerpt);
         let mut timeline = super::read(&excerpt, &in_order(excerpt.events.iter().copied()), &clock, &[], results);
         timeline.ticks_left_out = self.left_out;
         // A slow reading of the store can begin before the next tick, and yet find that tick's hold.

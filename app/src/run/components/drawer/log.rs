@@ -25,11 +25,12 @@ pub(super) fn Log(is_listed: fn(&Event) -> bool) -> impl IntoView {
     let filter = RwSignal::new(String::new());
     let rows = memo(move || {
         let pattern = filter.read().to_ascii_lowercase();
-        let (seq, origin_us) = state.with_playhead_state(|run| (run.seq, run.origin_us));
+        let seq = state.with_playhead_state(|run| run.seq);
+        let clock = state.with_live_untracked(|run| run.clock().clone());
         state.with_log(|events| {
             let past_events = events.get(..(seq as usize).min(events.len())).unwrap_or_default();
             let lines =
-                past_events.iter().rev().filter(|event| is_listed(event)).map(|event| rows::log_line(event, origin_us));
+                past_events.iter().rev().filter(|event| is_listed(event)).map(|event| rows::log_line(event, &clock));
             let matching_lines = lines.filter(|line| matches_filter(line, &pattern)).take(MAX_LINES);
             matching_lines.map(|line| (line.seq == seq, line)).collect::<Vec<_>>()
         })
@@ -61,7 +62,7 @@ pub(super) fn Log(is_listed: fn(&Event) -> bool) -> impl IntoView {
                 <thead>
                     <tr>
                         <th>"event"</th>
-                        <th class="r">"at, s"</th>
+                        <th class="r">"time"</th>
                         <th>"source"</th>
                         <th>"kind"</th>
                         <th class="w60">"what"</th>

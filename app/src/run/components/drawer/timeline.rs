@@ -85,23 +85,15 @@ pub(super) fn TimelinePanel() -> impl IntoView {
 }
 
 fn read_timelines(state: ViewState, window: &TickWindow, other_job_windows: &[TickWindow]) -> ShownTimelines {
-    let read_all = |shared_clock: Option<&StageClock>| {
-        let timeline_for_window = |window: &TickWindow| {
-            let (timeline, clock) = state.with_filmed(|log, index, ticks| {
-                presentation::timeline(window, log, index, ticks, &state.subject.read_value(), shared_clock)
-            })?;
-            Some((window.job.clone(), timeline, clock))
-        };
-        [window]
-            .into_iter()
-            .chain(other_job_windows.iter().take(MAX_OTHER_JOBS))
-            .filter_map(timeline_for_window)
-            .collect::<Vec<_>>()
+    let timeline_for_window = |window: &TickWindow| {
+        let (timeline, clock) = state.with_filmed(|log, index, ticks| {
+            presentation::timeline(window, log, index, ticks, &state.subject.read_value())
+        })?;
+        Some((window.job.clone(), timeline, clock))
     };
-    let mut jobs = read_all(None);
-    if jobs.len() > 1 {
-        jobs = read_all(StageClock::earliest(jobs.iter().map(|(.., clock)| clock)));
-    }
+
+    let windows = [window].into_iter().chain(other_job_windows.iter().take(MAX_OTHER_JOBS));
+    let jobs = windows.filter_map(timeline_for_window).collect();
     ShownTimelines { jobs, hidden_jobs: other_job_windows.len().saturating_sub(MAX_OTHER_JOBS) }
 }
 

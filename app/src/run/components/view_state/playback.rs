@@ -156,10 +156,9 @@ impl ViewState {
         Focus::of_job_at(history.events(), history.index(), seq, job.unwrap_or(current.job()), &current)
     }
 
-    /// What the stage's clock reads when this tick fires. Until the log has arrived, that is its planned time.
+    /// The name of a tick: the time at which it was due on the run's clock.
     pub(crate) fn time_of(self, slot: &Slot) -> i64 {
-        self.is_log_complete.track();
-        self.history.read_value().index().time_of(slot)
+        self.with_live_untracked(|run| run.clock().tick_ms(slot))
     }
 
     /// Puts the frame that shows an event on the stage.
@@ -211,8 +210,8 @@ impl ViewState {
         }
     }
 
-    /// What the stage's clock showed at a time of the log.
+    /// What the run's clock showed at a time of the log.
     pub(crate) fn clock_at(self, at_us: u64) -> String {
-        self.film.read().as_ref().map(|film| film::time_of_day(film.time_ms(at_us))).unwrap_or_default()
+        self.with_live_untracked(|run| crate::ui::words::event_time(run.clock(), at_us))
     }
 }

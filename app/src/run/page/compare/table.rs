@@ -12,7 +12,7 @@ use crate::ui::{with_code, words};
 
 /// On the stage's clock, which also counts skipped time.
 fn duration(run: &RunProjection) -> String {
-    words::short_duration(run.ms_with_skips().saturating_mul(1000))
+    film::rounded_span(run.ms_with_skips())
 }
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {

@@ -89,7 +89,7 @@ fn counters_of(run: &RunProjection, verdict: &Verdict, first_seq: u64) -> [Verdi
             ..findings_counter("foreign release", "foreign releases", &verdict.foreign_releases)
         },
         VerdictCounter {
-            value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short_duration(ms * 1000)),
+            value: takeover.map_or_else(|| "–".to_owned(), film::rounded_span),
             name: "takeover",
             title: TAKEOVER_TOOLTIP,
             is_violation: false,

@@ -6,6 +6,7 @@
 use domain::action::{Action, Advance, Direction, LinkSet, NodeAction, Wait};
 use domain::event::{Event, Kind};
 use domain::ids::{Endpoint, Gate};
+use domain::log_model::RunClock;
 use scenario::Scenario;
 use scenario::read::problems::Problems;
 
@@ -37,8 +38,7 @@ struct MoveCollector<'a> {
     unanswered_requests: usize,
     /// Set between two moves, if the first one left a request unanswered.
     open_wait: Option<OpenWait>,
-    /// The time that replays after an undo have skipped. The log's timestamps do not include it.
-    skipped_us: u64,
+    clock: RunClock,
 }
 
 struct OpenWait {
@@ -48,17 +48,14 @@ struct OpenWait {
 
 impl<'a> MoveCollector<'a> {
     fn read(&mut self, event: &'a Event) {
-        let now_us = event.at_us + self.skipped_us;
+        self.clock.apply(event);
+        let now_us = event.at_us;
+
         match &event.kind {
             Kind::Sent { .. } | Kind::EffectSent { .. } => self.unanswered_requests += 1,
             Kind::Answered { .. } | Kind::EffectAnswered { .. } => self.count_reply(),
             // After an undo, the tick fires again, and the log repeats the moves that remain.
             Kind::StepBegan { action: Action::Fire(_), .. } => self.start_over(),
-            // That replay skips the time that the learner had waited.
-            Kind::StepBegan { step: 1.., action: Action::Elapse { ms } } if self.unanswered_requests > 0 => {
-                self.push_wait(*ms);
-            }
-            Kind::TimeRepeated { ms } => self.skipped_us += ms * 1000,
             Kind::StepBegan { step: step @ 1.., action }
                 if PARTS.iter().any(|part| is_allowed_action(part, action)) =>
             {
@@ -94,7 +91,7 @@ impl<'a> MoveCollector<'a> {
 
     fn close_wait(&mut self, now_us: u64) {
         let Some(wait) = self.open_wait.take() else { return };
-        let waited_ms = now_us.saturating_sub(wait.since_us) / 1000;
+        let waited_ms = self.clock.ms_between(wait.since_us, now_us);
         let slack_ms = if wait.has_reply { SLACK_MS } else { 0 };
         self.push_wait(waited_ms + slack_ms);
     }

@@ -226,7 +226,7 @@ impl Model {
                 let expected = "expires_at must be the time of the statement plus the lease duration";
                 let side = if error_us < 0 { "early" } else { "late" };
                 let observed =
-                    format!("expires_at is {} too {side}", film::span(error_us.unsigned_abs().div_ceil(1000)));
+                    format!("expires_at is {} too {side}", film::rounded_span(error_us.unsigned_abs().div_ceil(1000)));
                 let rule = if error_us.abs() < BEYOND_ROUNDING_MS * 1000 {
                     Rule::LengthSlightlyOff
                 } else {

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use domain::action::Action;
 use domain::event::{CommandName, Event, Kind, Param, Reply};
+use domain::log_model::RunClock;
 use domain::strategy::your_lock::Script;
 use film::span;
 
@@ -42,13 +42,13 @@ struct KeyState<'a> {
 pub(super) fn observed_calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
     let mut calls = Vec::new();
     let mut tokens_by_attempt = BTreeMap::new();
-    let mut skipped_ms = 0_u64;
+    let clock = RunClock::of(log);
+    let time_ms = |event: &Event| clock.elapsed_ms(event.at_us).unsigned_abs();
     let mut latest_key = None;
     for step in log.chunk_by(|_, next| !matches!(next.kind, Kind::StepBegan { step: 1.., .. })) {
         let mut replies = Vec::new();
         for event in step {
             match &event.kind {
-                Kind::StepBegan { action: Action::Elapse { ms }, .. } => skipped_ms = skipped_ms.saturating_add(*ms),
                 Kind::Sent { attempt: Some(attempt), command, .. } if command.name == CommandName::Acquire => {
                     if let [_, Param::Text(token), ..] = command.params.as_slice() {
                         tokens_by_attempt.insert(attempt, token.as_str());
@@ -62,7 +62,6 @@ pub(super) fn observed_calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
                 _ => {}
             }
         }
-        let time_ms = |event: &Event| (event.at_us / 1000).saturating_add(skipped_ms);
         let readings = step.iter().filter(|event| matches!(event.kind, Kind::Key { .. }));
         let Some(reading) = readings.max_by_key(|event| event.at_us) else { continue };
         let before = std::mem::replace(&mut latest_key, KeyState::of(reading, time_ms(reading)));

@@ -3,10 +3,10 @@
 //! A night is one scripted run in which real replicas use the learner's lock and meet one kind of trouble, such as a
 //! crash.
 
-use domain::action::Action;
 use domain::event::{Blame, Event, Kind};
 use domain::grading::{BlamedSetting, Night, WrongSetting};
 use domain::judge::Verdict;
+use domain::log_model::RunClock;
 use domain::setup::Setup;
 use domain::strategy::your_lock::Script;
 use film::span;
@@ -144,12 +144,8 @@ impl NightRun<'_> {
         }
         let due = self.first_event_seq("B", |kind| matches!(kind, Kind::SlotDue { .. }))?;
         let end = self.first_event_seq("B", |kind| matches!(kind, Kind::Granted { .. } | Kind::Finished { .. }))?;
-        let skipped_ms =
-            self.log.iter().filter(|event| (due..end).contains(&event.seq)).map(|event| match event.kind {
-                Kind::StepBegan { action: Action::Elapse { ms }, .. } => ms,
-                _ => 0,
-            });
-        if skipped_ms.fold(0, u64::saturating_add) <= MAX_WAIT_MS {
+        let at_us = |seq: u64| Some(self.log.iter().find(|event| event.seq == seq)?.at_us);
+        if RunClock::of(self.log).skipped_between(at_us(due)?, at_us(end)?) <= MAX_WAIT_MS {
             return None;
         }
         let wait = span(self.setup.acquire_timeout_ms);

@@ -3,7 +3,7 @@
 use super::recipe::{KeySupport, Recipe, RecipeLanguage, RecipeVariant, RowSource};
 use super::recommendation::Recommendation;
 use super::{JobProfile, JobStore};
-use crate::lesson::times::duration::words;
+use film::span;
 
 pub struct Precaution {
     /// Says what to do. The page folds the paragraphs under it.
@@ -41,7 +41,7 @@ impl JobProfile {
     fn timing(&self) -> String {
         let (_, limit) = self.run_length().run_time_limit();
         let settings = self.settings();
-        let [lease, helper_lease] = [settings.times.at_most_ms, settings.helper_lease_s() * 1000].map(words);
+        let [lease, helper_lease] = [settings.times.at_most_ms, settings.helper_lease_s() * 1000].map(span);
         match self.recommendation().recipe() {
             None if self.store == JobStore::Postgres => format!(
                 "`Locks` renews the lease for as long as the job runs, even if it hangs, so give each call a timeout. \

@@ -9,7 +9,6 @@ use scenario::cron::zone::Zone;
 use scenario::cron::{InvalidSchedule, nickname};
 
 use super::interval;
-use crate::lesson::times::duration;
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -101,7 +100,7 @@ impl CronSchedule {
             self.fields.join(" ")
         );
         if typed_ms != period_ms {
-            note += &format!(" That is the nearest that cron can keep evenly to {}.", duration::words(typed_ms));
+            note += &format!(" That is the nearest that cron can keep evenly to {}.", film::span(typed_ms));
         }
         Some(note)
     }

@@ -1,7 +1,9 @@
 //! The user's times in the form that their own code needs.
 
 use super::Times;
-use super::duration::{for_shedlock, words};
+use film::span;
+
+use super::duration::for_shedlock;
 use crate::lesson::advice::recipe::RecipeFile;
 use crate::lesson::advice::shedlock;
 
@@ -26,7 +28,7 @@ pub fn redis_key(times: &Times) -> String {
     let Times { at_least_ms, at_most_ms, is_renewed, .. } = *times;
     let mut text = format!("For a plain Redis key, take the lock with `SET my-job TOKEN NX PX {at_most_ms}`.");
     if is_renewed {
-        text += &format!(" Renew it every {} with `PEXPIRE my-job {at_most_ms}`.", words(at_most_ms / 2));
+        text += &format!(" Renew it every {} with `PEXPIRE my-job {at_most_ms}`.", span(at_most_ms / 2));
     }
     text += &match at_least_ms {
         0 => " After the run, delete it.".to_owned(),

@@ -56,26 +56,6 @@ fn sum_units(text: &str) -> Result<u64, DurationError> {
     }
 }
 
-/// The exact length, as in "1 h 30 min". [`read`] accepts it.
-pub fn words(ms: u64) -> String {
-    if ms < 2 * MINUTE && ms != MINUTE {
-        return format!("{} s", ms as f64 / 1000.0);
-    }
-    let days = if ms < 2 * DAY { "day" } else { "days" };
-    let mut parts = Vec::new();
-    let mut rest_ms = ms;
-    for (unit_ms, name) in [(DAY, days), (HOUR, "h"), (MINUTE, "min")] {
-        if rest_ms >= unit_ms {
-            parts.push(format!("{} {name}", rest_ms / unit_ms));
-        }
-        rest_ms %= unit_ms;
-    }
-    if rest_ms > 0 {
-        parts.push(words(rest_ms));
-    }
-    parts.join(" ")
-}
-
 /// One number and one unit, because ShedLock and Spring's properties read no more: `90m`, and never `1h30m`.
 pub fn for_shedlock(ms: u64) -> String {
     let units = [(HOUR, "h"), (MINUTE, "m"), (SECOND, "s")];

@@ -6,12 +6,13 @@
 use domain::action::Action;
 use domain::event::{Event, Kind};
 use domain::judge::Verdict;
+use domain::log_model::RunClock;
 use domain::outcome::TickNote;
 use serde::Serialize;
 
-use super::duration::words;
 use super::plan::TIE_BREAK_MS;
 use super::{RunPlan, Times, TimesCase, ticks};
+use film::span;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Findings {
@@ -46,16 +47,13 @@ impl RunPlan {
         let played = &script[script.iter().position(is_tick).unwrap_or(script.len())..];
         let mut planned_ms = self.events.iter().map(|(ms, _)| ms - self.start_ms());
 
-        let (mut skipped_ms, mut lateness_ms) = (0, 0);
+        let clock = RunClock::of(log);
+        let mut lateness_ms = 0;
         for (previous, event) in played.iter().take(1).chain(played).zip(played) {
             lateness_ms = lateness_ms.max(event.at_us.saturating_sub(previous.at_us) / 1000);
-            match event.kind {
-                Kind::TimeRepeated { ms } => skipped_ms += ms,
-                Kind::SlotFired { .. } | Kind::StepBegan { action: Action::Kill(_), .. } => {
-                    let now_ms = event.at_us.saturating_sub(played[0].at_us) / 1000 + skipped_ms;
-                    lateness_ms = lateness_ms.max(planned_ms.next().map_or(0, |ms| now_ms.abs_diff(ms)));
-                }
-                _ => {}
+            if matches!(event.kind, Kind::SlotFired { .. } | Kind::StepBegan { action: Action::Kill(_), .. }) {
+                let now_ms = clock.ms_between(played[0].at_us, event.at_us);
+                lateness_ms = lateness_ms.max(planned_ms.next().map_or(0, |ms| now_ms.abs_diff(ms)));
             }
         }
         lateness_ms
@@ -77,7 +75,7 @@ impl RunPlan {
             _ => (self.typed.slowest_ms, self.start_ms() / self.factor),
         };
         let at_least_ms = self.typed.minimum_after_ms(work_ms);
-        let [period, at_least, at_most, work, late] = [period_ms, at_least_ms, at_most_ms, work_ms, late_ms].map(words);
+        let [period, at_least, at_most, work, late] = [period_ms, at_least_ms, at_most_ms, work_ms, late_ms].map(span);
         let loses_lock = !is_renewed && work_ms > at_most_ms;
         let is_skip_due_to_late_start = self.first_lock_end_ms - self.start_ms() <= self.times.period_ms;
         if findings.overlaps && work_ms > at_most_ms {
@@ -130,7 +128,7 @@ impl RunPlan {
 }
 
 fn explain_late_timer(times: &Times, renewed_run_ms: Option<u64>, findings: Findings) -> String {
-    let at_least = words(times.at_least_ms);
+    let at_least = span(times.at_least_ms);
     if findings.paid_twice == 0 {
         format!(
             "`lockAtLeastFor` keeps the lock after A’s run, so it covers a timer that is less than {at_least} late."
@@ -153,7 +151,7 @@ fn explain_late_timer(times: &Times, renewed_run_ms: Option<u64>, findings: Find
 }
 
 fn explain_crash(times: &Times, findings: Findings) -> String {
-    let at_most = words(times.at_most_ms);
+    let at_most = span(times.at_most_ms);
     let since = if times.is_renewed { "A last took or renewed it" } else { "A took it" };
     let cost = match findings.skipped {
         0 => "which is in time for the next one".to_owned(),

@@ -1,6 +1,8 @@
 //! The fields of the page. They keep what was typed, so that a mistake can be shown beside its field.
 
-use super::duration::{self, DurationError, words};
+use film::span;
+
+use super::duration::{self, DurationError};
 use super::{HOUR, LONGEST_PERIOD_MS, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,10 +101,10 @@ impl TimesField {
         let (min_ms, max_ms) = (self.min_ms(), self.max_ms());
         let ms = duration::read(text).map_err(|error| self.explain(error))?;
         if !(min_ms..=max_ms).contains(&ms) {
-            let max_text = if self == TimesField::Late { "just below the period".to_owned() } else { words(max_ms) };
+            let max_text = if self == TimesField::Late { "just below the period".to_owned() } else { span(max_ms) };
             return Err(format!(
                 "The lab supports values from {} to {max_text}. Choose one in that range.",
-                words(min_ms)
+                span(min_ms)
             ));
         }
         Ok(ms)
@@ -128,7 +130,7 @@ impl TimesField {
 
 impl From<Times> for TimesForm {
     fn from(times: Times) -> TimesForm {
-        TimesForm { texts: times.all_ms().map(words), is_renewed: times.is_renewed }
+        TimesForm { texts: times.all_ms().map(span), is_renewed: times.is_renewed }
     }
 }
 
@@ -171,11 +173,11 @@ fn conflicts_between_fields(times: &Times) -> Vec<FieldProblem> {
     if times.slowest_ms < times.usual_ms {
         add(
             TimesField::Slowest,
-            format!("The slowest run takes at least as long as the usual one, {}.", words(times.usual_ms)),
+            format!("The slowest run takes at least as long as the usual one, {}.", span(times.usual_ms)),
         );
     }
     if times.late_ms >= times.period_ms {
-        let period = words(times.period_ms);
+        let period = span(times.period_ms);
         add(TimesField::Late, format!("A timer that is a whole period late is the next tick. Stay below {period}."));
     }
     if times.at_least_ms > times.at_most_ms {

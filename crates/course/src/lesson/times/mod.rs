@@ -27,7 +27,7 @@ pub use form::{FieldProblem, TimesField, TimesForm};
 pub use plan::RunPlan;
 pub use suggestion::Suggestion;
 
-use self::duration::words;
+use film::span;
 
 pub const TITLE: &str = "Try your own lock times";
 
@@ -121,7 +121,7 @@ impl Times {
             format!(
                 "When the clocks go forward for summer time, one day has only 23 h. A `lockAtLeastFor` of {} can then \
                  keep the next tick out, which these runs don’t show.",
-                words(self.at_least_ms)
+                span(self.at_least_ms)
             )
         })
     }

@@ -10,10 +10,10 @@ use domain::setup::{Gated, Handler, ReplicaSetup, Setup};
 use domain::strategy::pg_lease;
 use scenario::{Expect, Scenario, Step};
 
-use super::duration::words;
 use super::{Findings, MINUTE, SECOND, Times, TimesCase, ticks};
 use crate::lesson::record::SCHEDULE;
 use crate::lesson::scripts::CRON;
+use film::span;
 
 /// When the first tick is due: 2027-01-15 at 02:00 UTC.
 const FIRST_TICK_MS: i64 = 1_799_978_400_000;
@@ -91,11 +91,11 @@ impl RunPlan {
     }
 
     pub fn title(&self) -> String {
-        let late = words(self.typed.late_ms);
+        let late = span(self.typed.late_ms);
         match self.case {
             TimesCase::Ordinary => format!("An ordinary run, whose first tick is {late} late"),
             TimesCase::LateTimer => match self.renewed_run_ms() {
-                Some(ms) => format!("B’s timer is {late} late, and A’s run takes {}", words(ms)),
+                Some(ms) => format!("B’s timer is {late} late, and A’s run takes {}", span(ms)),
                 None => format!("B’s timer is {late} late, and A’s run ends at once"),
             },
             TimesCase::Slowest => "Your slowest run".to_owned(),
@@ -234,7 +234,7 @@ impl RunPlan {
             notes.push(format!(
                 "A minimum of almost the period is for timers that are far apart, as with `fixedRate` or wrong clocks: runs \
                  then start at least {} apart, whatever the timers do. For cron timers that are seconds apart, much less is enough.",
-                words(at_least_ms)
+                span(at_least_ms)
             ));
         }
         if self.case == TimesCase::LateTimer && self.events.len() == 2 {
@@ -253,7 +253,7 @@ impl RunPlan {
             notes.push(format!(
                 "A run plays at most {MAX_RENEWALS} renewals, so {lease_owner} a lease of {} here. That changes \
                  nothing as long as every renewal arrives.",
-                words(self.lease_ms / self.factor)
+                span(self.lease_ms / self.factor)
             ));
         }
         notes

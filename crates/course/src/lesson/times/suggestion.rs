@@ -3,11 +3,11 @@
 //! The minimum lies between the latest timer and the next tick. The lease is short, so that a crash costs little, and is
 //! renewed if a run could outlast it.
 
-use super::duration::words;
 use super::{
     Findings, HOUR, MINUTE, RunPlan, SECOND, SHORTEST_RENEWED_MS, Times, TimesCase, TimesField, slightly_less_than,
     ticks,
 };
+use film::span;
 
 /// The minimum of a job that has room for it. It also covers a pause or a slow start, which nobody has measured.
 const WIDE_MINIMUM_MS: u64 = 5 * MINUTE;
@@ -127,7 +127,7 @@ fn gains(old: &Times, new: &Times) -> Vec<String> {
 }
 
 fn explain_minimum(times: &Times) -> String {
-    let [at_least, late] = [times.at_least_ms, times.late_ms].map(words);
+    let [at_least, late] = [times.at_least_ms, times.late_ms].map(span);
     match no_minimum_fits(times) {
         Some(reason) => format!("`lockAtLeastFor` is {at_least}, so a late start can cost the next tick. {reason}"),
         None => format!(
@@ -141,13 +141,13 @@ fn no_minimum_fits(times: &Times) -> Option<String> {
     (!times.with_minimum(minimum_ms(times, None)).minimum_passes()).then(|| {
         format!(
             "No minimum both outlasts a timer that is {} late and frees the lock for the next tick. {DONE_MARK_ADVICE}",
-            words(times.late_ms)
+            span(times.late_ms)
         )
     })
 }
 
 fn explain_fixed_lease(times: &Times) -> String {
-    let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(words);
+    let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(span);
     let mut reason = format!("`lockAtMostFor` is {at_most}, which covers your slowest run of {slowest}");
     reason += match forecast(TimesCase::Crash, times).skipped {
         0 => ", and frees the lock before the next tick after a crash.",
@@ -160,7 +160,7 @@ fn explain_fixed_lease(times: &Times) -> String {
 }
 
 fn explain_renewed_lease(times: &Times) -> String {
-    let at_most = words(times.at_most_ms);
+    let at_most = span(times.at_most_ms);
     let mut reason = format!(
         "`lockAtMostFor` is {at_most}, and is renewed. So the lock lasts as long as the run does, however slow, and ends \
          at most {at_most} after a crash."

@@ -209,7 +209,7 @@ fn any_times() -> impl Strategy<Value = Times> {
         let less_ms = prop_oneof![6 => Just(0), 2 => (0..3_u64).prop_map(|count| count * SECOND), 1 => 0..SECOND];
         (proptest::sample::select(field.slider_values_ms()), less_ms).prop_map(move |(ms, less_ms)| {
             let shorter_ms = ms.saturating_sub(less_ms);
-            if field.read(&words(shorter_ms)).is_ok() { shorter_ms } else { ms }
+            if field.read(&span(shorter_ms)).is_ok() { shorter_ms } else { ms }
         })
     };
     (TimesField::ALL.map(value), any::<bool>()).prop_map(
@@ -234,7 +234,7 @@ proptest! {
     #[test]
     fn a_formatted_duration_is_read_back(seconds in 0..=7 * DAY / SECOND) {
         let ms = seconds * SECOND;
-        prop_assert_eq!((read(&words(ms)), read(&for_shedlock(ms))), (Ok(ms), Ok(ms)));
+        prop_assert_eq!((read(&span(ms)), read(&for_shedlock(ms))), (Ok(ms), Ok(ms)));
         prop_assert!(for_shedlock(ms).trim_end_matches(['h', 'm', 's']).parse::<u64>().is_ok());
     }
 

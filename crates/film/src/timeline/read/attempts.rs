@@ -12,11 +12,10 @@ use domain::outcome::{TickOutcome, TickResult};
 use domain::strategy::{Anchor, WAITING};
 
 use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
-use crate::clock;
 use crate::focus::slot_of;
 use crate::order::MAX_LAG_US;
 use crate::timeline::{Lane, MarkKind};
-use crate::{Frame, StoreKind, WorkloadKind, replicas, span};
+use crate::{Frame, StoreKind, WorkloadKind, replicas, rounded_span};
 
 #[derive(Default)]
 pub(super) struct AttemptTracker {
@@ -93,7 +92,7 @@ impl AttemptTracker {
 impl TimelineReader<'_> {
     pub(super) fn handle_attempt_event(&mut self, event: &Event) {
         self.attempts.processes.apply(event);
-        self.note_tick(event);
+        self.note_tick(&event.kind);
         if let Some(id) = event.kind.attempt() {
             self.attempts.by_id.entry(id.clone()).or_default().apply(event);
         }
@@ -156,23 +155,14 @@ impl TimelineReader<'_> {
         }
     }
 
-    fn note_tick(&mut self, Event { kind, at_us, .. }: &Event) {
+    fn note_tick(&mut self, kind: &Kind) {
         let Some(slot) = slot_of(kind).filter(|slot| self.attempts.tick_index(slot).is_none()) else { return };
         // A film also has the payments of other ticks, for their fencing tokens.
         if matches!(kind, Kind::EffectSettled { .. }) {
             return;
         }
-        if let Some(time_ms) = self.clock.timers_ms(*at_us)
-            && self.timeline.reading_ms(self.now_ms).saturating_sub(time_ms) >= MIN_LABELLED_MS.cast_signed()
-        {
-            self.set_clock("timers ignore the skip:", time_ms);
-        }
-        let follows_clock = self.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
-        self.attempts.frame.tick_times.push(if follows_clock {
-            clock::tick_ms(slot.fire_ms, self.now_ms)
-        } else {
-            slot.fire_ms
-        });
+
+        self.attempts.frame.tick_times.push(self.clock.tick_ms(slot));
         let name = self.attempts.tick_name(self.attempts.ticks.len());
         let point = self.begin_item(Lane::Top, MarkKind::Tick, vec![name, "tick".to_owned()]);
         self.attempts.ticks.push(TickMark {
@@ -222,7 +212,8 @@ impl TimelineReader<'_> {
             return;
         }
         let Some(tick) = self.attempts.tick_index(slot).map(|tick| &self.attempts.ticks[tick]) else { return };
-        let late_ms = self.now_ms.abs_diff(tick.point.since_ms);
+        let real_ms = self.now_ms.abs_diff(tick.point.since_ms);
+        let late_ms = self.clock.story_ms(tick.point.since_ms, self.now_ms);
         let has_own_timer = by_timer || self.config.workload == WorkloadKind::Application;
         let tolerance_ms = if has_own_timer { MAX_LAG_US / 1000 } else { 0 };
         let is_other_job =
@@ -234,9 +225,10 @@ impl TimelineReader<'_> {
         {
             self.attempts.retries.insert(id.clone());
         } else if late_ms >= MIN_LABELLED_MS {
-            let labels = vec![format!("gets the tick {} late", span(late_ms)), format!("{} late", span(late_ms))];
+            let late = rounded_span(late_ms);
+            let labels = vec![format!("gets the tick {late} late"), format!("{late} late")];
             self.begin_in_replica_lane(&id.replica, MarkKind::Late, labels);
-        } else if late_ms > tolerance_ms && self.item_count > tick.item_count {
+        } else if real_ms > tolerance_ms && self.item_count > tick.item_count {
             self.begin_in_replica_lane(&id.replica, MarkKind::Late, words(["gets the same tick later", "same tick"]));
         }
     }
@@ -347,9 +339,9 @@ impl TimelineReader<'_> {
         let mut long_label = format!("pays{tick_phrase}{again}");
         long_label.extend(token.map(|token| format!(", fencing token {token}")));
         let sent_us = self.attempts.by_id.get(id).and_then(|attempt| attempt.effect_sent_us);
-        let transit_ms = sent_us.map_or(0, |us| self.now_ms.abs_diff(self.clock.ms(us)));
+        let transit_ms = sent_us.map_or(0, |us| self.clock.story_ms(self.clock.ms(us), self.now_ms));
         if transit_ms >= MIN_LABELLED_MS && self.config.workload == WorkloadKind::Jobs {
-            long_label += &format!(", sent {} earlier", span(transit_ms));
+            long_label += &format!(", sent {} earlier", rounded_span(transit_ms));
         }
         // A bare "pays" would seem to be for the tick that it stands behind.
         let earlier_tick = tick.filter(|tick| tick + 1 < self.attempts.ticks.len());

@@ -11,7 +11,7 @@ use domain::ids::Endpoint;
 use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
 use crate::caption::join_names;
 use crate::timeline::{Lane, MarkKind};
-use crate::{StoreKind, WorkloadKind, endpoint_title, exact_span, link_of, pause_span, span};
+use crate::{StoreKind, WorkloadKind, endpoint_title, link_of, rounded_span, span};
 
 /// Faults of one kind that strike a replica's links within this time share a bar.
 const SHARED_BAR_WINDOW_MS: u64 = 100;
@@ -104,8 +104,7 @@ impl TimelineReader<'_> {
             }
             Fault::NodeClock { node, shift_ms } => {
                 let way = if *shift_ms < 0 { "back" } else { "ahead" };
-                let long =
-                    format!("the clock of {} jumps {} {way}", self.title(*node), exact_span(shift_ms.unsigned_abs()));
+                let long = format!("the clock of {} jumps {} {way}", self.title(*node), span(shift_ms.unsigned_abs()));
                 self.holds.store_fault = Some("the clock jump");
                 self.begin_item(self.store_lane(), MarkKind::InstantFault, vec![long, "clock jumps".to_owned()]);
             }
@@ -199,7 +198,7 @@ impl TimelineReader<'_> {
                 ("the standby gets no new writes".to_owned(), "standby lags")
             }
             Fault::Cut { .. } => (format!("cut off from {far_end}"), "cut off"),
-            Fault::Delay { ms, .. } => (format!("{} delay to {far_end}", exact_span(*ms)), "delay"),
+            Fault::Delay { ms, .. } => (format!("{} delay to {far_end}", span(*ms)), "delay"),
             Fault::Hold { direction: Direction::Request, .. } => {
                 (format!("requests to {far_end} are stuck"), "requests stuck")
             }
@@ -209,7 +208,7 @@ impl TimelineReader<'_> {
             Fault::LoseReply { .. } => (format!("its next reply from {far_end} gets lost"), "next reply lost"),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
-                (format!("its clock is {} {side}", exact_span(shift_ms.unsigned_abs())), "wrong clock")
+                (format!("its clock is {} {side}", span(shift_ms.unsigned_abs())), "wrong clock")
             }
             Fault::Failover { node } => (format!("{} fails over", self.title(*node)), "failover"),
             Fault::Pause { process: ProcessName::Store(store) } => {
@@ -283,8 +282,8 @@ impl TimelineReader<'_> {
         let Some((bar, place)) = self.faults.pauses.remove(replica) else { return };
 
         // The replica's card names the same time.
-        let ms = self.now_ms.abs_diff(bar.since_ms);
-        let duration = if ms >= MIN_LABELLED_MS { Some(pause_span(ms)) } else { None };
+        let ms = self.clock.story_ms(bar.since_ms, self.now_ms);
+        let duration = if ms >= MIN_LABELLED_MS { Some(rounded_span(ms)) } else { None };
         self.end(&bar, pause_words(duration, place));
     }
 
@@ -379,7 +378,7 @@ impl TimelineReader<'_> {
                 _ => return,
             },
             Note::TimerLate { replica, late_ms, .. } => {
-                let time = span(late_ms.unsigned_abs());
+                let time = rounded_span(late_ms.unsigned_abs());
                 (Some(replica), vec![format!("its timer is {time} late"), format!("{time} late")])
             }
             Note::BankFailed { attempt, error: BankErrorTiming::BeforePaying } => {

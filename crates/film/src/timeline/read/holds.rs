@@ -12,6 +12,7 @@ use domain::strategy::LockAt;
 
 use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
 use crate::order::MAX_LAG_US;
+use crate::short_text::{rounded_ms, whole_seconds_ms};
 use crate::store::{StoreChange, StoreReader, claim_state};
 use crate::timeline::{Lane, MarkKind};
 use crate::{ClaimState, Frame, LockHolder, NodeSnapshot, StoreKind, WorkloadKind, span};
@@ -66,7 +67,7 @@ impl OpenHold {
     fn note_lease_end(&mut self, end_ms: i64) {
         let ms = end_ms.saturating_sub(self.bar.since_ms).max(0).unsigned_abs();
         let is_cut = self.lease_ms.is_some_and(|lease_ms| ms.saturating_add(MIN_LABELLED_MS) < lease_ms);
-        self.shortened_lease_ms = is_cut.then(|| ms.saturating_add(500) / 1000 * 1000);
+        self.shortened_lease_ms = is_cut.then(|| whole_seconds_ms(ms));
     }
 }
 
@@ -354,7 +355,7 @@ impl TimelineReader<'_> {
             holder: holder.map(str::to_owned),
             attempt: None,
             until_ms,
-            lease_ms: measured_ms.map(|ms| planned_if_close(ms).unwrap_or(ms)),
+            lease_ms: measured_ms.map(|ms| planned_if_close(ms).unwrap_or(rounded_ms(ms))),
             fencing_token: fencing_token.filter(|_| self.config.is_fenced()),
             renewals: 0,
             is_released: false,

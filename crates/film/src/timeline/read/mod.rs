@@ -29,6 +29,7 @@ use domain::setup::Setup;
 use super::{ItemEdge, Lane, Mark, MarkKind, Timeline};
 use crate::excerpt::LogExcerpt;
 use crate::order::in_order;
+use crate::short_text::whole_seconds_ms;
 use crate::{Frame, StageClock, StageConfig, StoreKind, WorkloadKind, lock_title, span, time_of_day};
 
 /// Shorter times are mostly noise, so no label names them.
@@ -188,7 +189,7 @@ impl<'a> TimelineReader<'a> {
                 }
             }
             Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
-                self.set_clock("clock set", *time_ms)
+                self.set_clock(*time_ms)
             }
             Kind::StepBegan { action: Action::Elapse { .. }, .. } | Kind::TimeRepeated { .. } => {
                 self.timeline.end_ms = self.now_ms;
@@ -197,11 +198,11 @@ impl<'a> TimelineReader<'a> {
         }
     }
 
-    fn set_clock(&mut self, cause: &str, time_ms: i64) {
+    fn set_clock(&mut self, time_ms: i64) {
         let direction = if time_ms < self.timeline.reading_ms(self.now_ms) { "back" } else { "ahead" };
         let time = &time_of_day(time_ms)[..8];
         let time = time.strip_suffix(":00").unwrap_or(time);
-        let labels = vec![format!("{cause} {direction} to {time}"), format!("{direction} to {time}")];
+        let labels = vec![format!("clock set {direction} to {time}"), format!("{direction} to {time}")];
         self.begin_item(Lane::Top, MarkKind::ClockSet, labels);
         self.last_mark().until_ms = Some(time_ms);
     }
@@ -268,12 +269,11 @@ impl<'a> TimelineReader<'a> {
 
     /// How long a bar has lasted, if that is worth naming. Tenths of a second would differ from run to run.
     fn duration(&self, handle: &ItemHandle) -> Option<String> {
-        let ms = Some(self.now_ms.abs_diff(handle.since_ms)).filter(|ms| *ms >= MIN_LABELLED_MS)?;
-        Some(match ms.saturating_add(500) / 1000 {
-            // A busy machine adds a second or two to a skipped minute.
-            60..=64 => "1 min".to_owned(),
-            seconds => span(seconds * 1000),
-        })
+        let ms = self.clock.story_ms(handle.since_ms, self.now_ms);
+        if ms < MIN_LABELLED_MS {
+            return None;
+        }
+        Some(span(whole_seconds_ms(ms)))
     }
 
     fn push_mark(&mut self, handle: &ItemHandle, edge: ItemEdge, words: Vec<String>) {

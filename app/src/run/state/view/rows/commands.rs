@@ -90,7 +90,7 @@ fn param_words(param: &Param) -> String {
         Param::Text(text) => text.clone(),
         Param::Key(lock) => format!("{}{lock}", Param::KEY),
         Param::Bool(is) => is.to_string(),
-        Param::Time(us) => words::clock(us.div_euclid(1000)),
+        Param::Time(us) => format!("{} (replica’s clock)", words::clock(us.div_euclid(1000))),
         Param::WallClock => "this replica's clock".to_owned(),
     }
 }

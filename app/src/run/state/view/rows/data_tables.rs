@@ -102,7 +102,8 @@ fn postgres_table(run: &RunProjection, table: &str, rows: &[StoreRow]) -> DataTa
     DataTable { store: "postgres".to_owned(), table: table.to_owned(), heads, rows: lines }
 }
 
-/// A value in readable form: tokens are shortened, timestamps reduced to the time of day.
+/// A value in readable form: tokens are shortened, timestamps reduced to the time of day. The store's clock
+/// knows nothing of skipped time, so its times say whose they are.
 fn value_words(value: &Value) -> String {
     let Value::String(text) = value else {
         return if value.is_null() { "null".to_owned() } else { value.to_string() };
@@ -113,7 +114,7 @@ fn value_words(value: &Value) -> String {
     }
     let is_timestamp = bytes.len() > 19 && bytes[4] == b'-' && bytes[7] == b'-' && bytes[13] == b':';
     match text.get(11..23) {
-        Some(time) if is_timestamp => time.to_owned(),
+        Some(time) if is_timestamp => format!("{time} (store’s clock)"),
         _ => text.clone(),
     }
 }
@@ -123,7 +124,7 @@ fn done_marks(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let rows = marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(MAX_ROWS).map(
         |mark| {
             let cells = vec![
-                text_cell(words::clock(mark.slot.fire_ms)),
+                text_cell(words::tick(run.clock(), &mark.slot)),
                 text_cell(mark.slot.schedule.clone()),
                 replica_cell(&mark.replica),
             ];
@@ -151,7 +152,7 @@ fn audit(run: &RunProjection, schedule: Option<&str>) -> DataTable {
                 ..DataCell::default()
             };
             let cells = vec![
-                text_cell(words::clock(row.slot.fire_ms)),
+                text_cell(words::tick(run.clock(), &row.slot)),
                 text_cell(row.slot.schedule.clone()),
                 replica_cell(&row.attempt.replica),
                 number_cell(row.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
@@ -178,7 +179,7 @@ fn settlements(run: &RunProjection, schedule: Option<&str>) -> DataTable {
             let result = words::answer(&effect.answer);
             let result = if is_duplicate { format!("{result}, {}×", effect.nth) } else { result };
             let cells = vec![
-                text_cell(words::clock(effect.slot.fire_ms)),
+                text_cell(words::tick(run.clock(), &effect.slot)),
                 text_cell(effect.slot.schedule.clone()),
                 replica_cell(&effect.attempt.replica),
                 number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),

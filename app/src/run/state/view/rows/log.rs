@@ -2,6 +2,7 @@
 
 use domain::application::Note;
 use domain::event::{Event, Kind, LoggedName, ProcessState, Source};
+use domain::log_model::RunClock;
 
 use super::commands::result;
 use crate::run::state::command_log::CommandReply;
@@ -12,7 +13,7 @@ use crate::ui::words;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
     pub seq: u64,
-    /// Seconds since the start of the run.
+    /// The time on the run's clock.
     pub at: String,
     /// The process that reported the event.
     pub source: String,
@@ -23,11 +24,11 @@ pub struct LogLine {
     pub text: String,
 }
 
-pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
-    let (kind, text) = describe(&event.kind);
+pub fn log_line(event: &Event, clock: &RunClock) -> LogLine {
+    let (kind, text) = describe(&event.kind, clock);
     LogLine {
         seq: event.seq,
-        at: words::seconds(event.at_us.saturating_sub(origin_us)),
+        at: words::event_time(clock, event.at_us),
         replica: match &event.source {
             Source::Replica { name, .. } => Some(name.clone()),
             _ => None,
@@ -44,8 +45,8 @@ pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
 }
 
 /// Format an event as the name of its kind and a text with its details.
-fn describe(kind: &Kind) -> (&'static str, String) {
-    let slot_label = |slot: &domain::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
+fn describe(kind: &Kind, clock: &RunClock) -> (&'static str, String) {
+    let slot_label = |slot: &domain::ids::Slot| format!("{} {}", slot.schedule, words::tick(clock, slot));
     match kind {
         Kind::Began { title, setup, .. } => ("run began", format!("{title}: {}", setup.strategy)),
         Kind::Set { change, .. } => ("set-up changed", words::change(change)),
@@ -78,7 +79,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::TimeSet { time_ms } => ("time set", format!("{} UTC", words::clock(*time_ms))),
         Kind::SlotsUnlisted { first } => (
             "ticks not listed",
-            format!("too many missed ticks of {}, from {} UTC on", first.schedule, words::clock(first.fire_ms)),
+            format!("too many missed ticks of {}, from {} UTC on", first.schedule, words::tick(clock, first)),
         ),
         Kind::Ready => ("ready", String::new()),
         Kind::ClockSet { shift_ms, elapsed_ms } => ("clocks set", format!("{shift_ms:+} ms, {elapsed_ms} ms elapsed")),
