@@ -43,7 +43,7 @@ fn the_index_leaves_out_only_what_the_film_does_not_need() {
     for n in 1..=5 {
         let focus = Focus::Tick(slot(n));
         assert!(crate::LogIndex::of(&log.events).part_with(&log.events, &[slot(n)]).len() < whole.len());
-        assert_eq!(Some(tick(&log, n)), Film::of_part(&whole, &index.clock, &focus, &log.results()), "tick {n}");
+        assert_eq!(Some(tick(&log, n)), Film::of_part(&whole, log.judge().clock(), &focus, &log.results()), "tick {n}");
     }
 }
 
