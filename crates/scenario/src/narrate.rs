@@ -58,6 +58,7 @@ fn describe_event(event: &Event) -> String {
         Kind::Undone { .. } => "a move was undone, and the earlier ones were made again".to_owned(),
         Kind::TimePassed { .. } => "time passed between two moves".to_owned(),
         Kind::TimeRepeated { ms } => format!("{ms} ms passed"),
+        Kind::Slept { ms, .. } => format!("the machine slept for {ms} ms"),
         Kind::BrokenOff { .. } => "the run was broken off".to_owned(),
         Kind::Ready => format!("{source} was ready"),
         Kind::CatalogBound { .. } => format!("{source} read the schedules and set its timers"),

@@ -449,6 +449,13 @@ pub enum Kind {
     TimeRepeated {
         ms: u64,
     },
+    /// The machine slept, or the lab's processes stood still. The event has the last time before the sleep.
+    Slept {
+        /// How long the sleep lasted on the wall clock.
+        ms: u64,
+        /// The part of it that the log's time lacks. The stores have made this skip by themselves.
+        skipped_ms: u64,
+    },
 }
 
 impl Kind {

@@ -29,6 +29,7 @@ pub enum Disturbance {
     StoreDown,
     SessionsEnded,
     ErrorReply,
+    Sleep,
 }
 
 impl Disturbance {
@@ -44,6 +45,7 @@ impl Disturbance {
             Disturbance::StoreDown => "The store is down",
             Disturbance::SessionsEnded => "Ended sessions",
             Disturbance::ErrorReply => "Error from the store",
+            Disturbance::Sleep => "The machine slept",
         }
     }
 }
@@ -66,6 +68,8 @@ pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
     let long_job_us =
         holders.values().filter(|attempt| is_long_job(attempt)).filter_map(|attempt| attempt.entered_us()).min();
     timed_disturbances.extend(long_job_us.map(|at_us| (at_us, Disturbance::Incident(Incident::LongJob))));
+    let sleep_us = view.facts.clock.first_sleep_us(view.attempts_since_us.max(view.facts.undone_us));
+    timed_disturbances.extend(sleep_us.map(|at_us| (at_us, Disturbance::Sleep)));
     if timed_disturbances.is_empty() && holders.values().any(|holder| outlasted_lease(view, holder)) {
         return vec![Disturbance::Incident(Incident::LongPause)];
     }

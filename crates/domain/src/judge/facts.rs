@@ -168,6 +168,8 @@ pub(super) struct FiredSlot {
 pub(super) struct Facts {
     /// The latest time in the log, in microseconds.
     pub now_us: u64,
+    /// When the latest Undo began. Only the clock knows of the time before.
+    pub undone_us: u64,
     /// When the run ended.
     pub ended: Option<Moment>,
     pub end_reason: Option<EndReason>,
@@ -226,9 +228,15 @@ impl Facts {
         self.clock.wall_ms(self.now_us)
     }
 
+    /// Whether the machine slept when a timer's tick was due, or between then and `until_us`.
+    pub fn has_slept_through(&self, slot: &Slot, until_us: u64) -> bool {
+        let due_us = self.clock.log_time_us(slot.fire_ms);
+        due_us.is_some_and(|due_us| self.clock.has_slept_between(due_us, until_us.max(due_us)))
+    }
+
     pub fn apply(&mut self, event: &Event) {
         if matches!(event.kind, Kind::Undone { .. }) {
-            *self = Facts { clock: std::mem::take(&mut self.clock), ..Facts::default() };
+            *self = Facts { clock: std::mem::take(&mut self.clock), undone_us: event.at_us, ..Facts::default() };
         }
         self.now_us = self.now_us.max(event.at_us);
         if let (None, Some(why)) = (&self.lab_failure, event.kind.lab_failure()) {
@@ -279,7 +287,7 @@ impl Facts {
                 self.apply_to_attempt(event, at);
             }
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
-            Kind::SlotsUnlisted { .. } => {
+            Kind::SlotsUnlisted { first } if !self.has_slept_through(first, 0) => {
                 self.last_unlisted_slots_us = self.last_unlisted_slots_us.max(Some(event.at_us))
             }
             Kind::SlotFired { slot, to, .. } => self.record_fired_slot(slot, to, event.at_us),

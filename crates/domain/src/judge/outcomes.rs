@@ -40,6 +40,8 @@ struct SlotAttempts {
     open: u32,
     /// Whether an effect was sent that may or may not have arrived.
     has_unsettled_effect: bool,
+    /// Whether a timer made the slot due, at a time of the machine's wall clock.
+    follows_wall_clock: bool,
 }
 
 impl SlotAttempts {
@@ -59,6 +61,7 @@ fn attempts_by_slot(facts: &Facts, was_broken_off: bool) -> BTreeMap<&Slot, Slot
         let attempts = slots.entry(slot).or_default();
         attempts.record_start(attempt.began_us);
         attempts.total += 1;
+        attempts.follows_wall_clock |= attempt.expected_times.is_some_and(|times| times.follows_wall_clock);
         let died = facts.died(id);
         // An effect that was sent can arrive even if its sender is gone.
         let is_unsettled = attempt.has_unsettled_effect();
@@ -80,7 +83,7 @@ fn attempts_by_slot(facts: &Facts, was_broken_off: bool) -> BTreeMap<&Slot, Slot
 }
 
 /// Returns the fired slots without an accepted effect, as `(missed, open)`. Only open slots can still get an effect.
-/// Slots that a reset interrupted are in neither list.
+/// Slots that a reset interrupted are in neither list, and nor are the timers' slots that the machine slept through.
 pub(super) fn slots_without_effect(view: &FactsView) -> (Vec<Slot>, Vec<Slot>) {
     let facts = view.facts;
     let was_broken_off = facts.ended.is_some() && facts.broken_off_seq.is_some();
@@ -114,6 +117,9 @@ pub(super) fn slots_without_effect(view: &FactsView) -> (Vec<Slot>, Vec<Slot>) {
         let done_us = if attempts.open > 0 { facts.now_us } else { attempts.ended_us.max(began_us.unwrap_or(0)) };
         let is_interrupted_by = |reset_us: &u64| began_us <= Some(*reset_us) && *reset_us <= done_us;
         if accepted.contains(slot) || facts.resets_us.iter().any(is_interrupted_by) {
+            continue;
+        }
+        if attempts.follows_wall_clock && attempts.open == 0 && facts.has_slept_through(slot, done_us) {
             continue;
         }
         // A slot that may still get an effect is listed as open, even if it began before the judged period.

@@ -146,11 +146,15 @@ impl<'a> TickFacts<'a> {
         // A script may move its clock and skip time for the same wait, so the two do not add up.
         let chosen_ms = facts.clock.chosen_ms(effect.at.at_us).unwrap_or(i64::MIN);
         let scripted_ms = u64::try_from(chosen_ms.saturating_sub(effect.slot.fire_ms)).unwrap_or(0);
+        // On timers, a sleep of the machine is no delay of the lock's. By hand, it is a skip like any other.
+        let ms_until = |until_us| {
+            let slept_ms =
+                if expected_times.follows_wall_clock { facts.clock.slept_ms_between(due_us, until_us) } else { 0 };
+            facts.clock.ms_between(due_us, until_us).saturating_sub(slept_ms)
+        };
         Some(match expected_times.work_ms {
-            Some(work_ms) => {
-                facts.clock.ms_between(due_us, effect.at.until_us).max(scripted_ms).saturating_sub(work_ms)
-            }
-            None => facts.clock.ms_between(due_us, payer.began_us),
+            Some(work_ms) => ms_until(effect.at.until_us).max(scripted_ms).saturating_sub(work_ms),
+            None => ms_until(payer.began_us),
         })
     }
 

@@ -4,6 +4,9 @@
 //! same for all jobs. It is set when the run begins, and again by an Undo, a reset and a script's `time` step. A tick
 //! that is fired by hand has a planned time, and the first one after each of those pins the clock to it. So an Undo
 //! changes no time, and a lesson always begins at 02:00.
+//!
+//! The monotonic time may stand still while the machine sleeps. That is a skip too, and the only one that also moves the
+//! wall clock.
 
 use std::collections::BTreeMap;
 
@@ -24,6 +27,7 @@ const MINUTE_MS: u64 = 60_000;
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunClock {
     skips: Vec<Skip>,
+    sleeps: Vec<Sleep>,
     settings: Vec<Setting>,
     /// The time at which each tick was fired by hand since the last Undo, by its planned time.
     fired_ms: BTreeMap<i64, i64>,
@@ -34,7 +38,7 @@ pub struct RunClock {
     is_stepped: bool,
 }
 
-/// An `elapse` step, or repeated time, which has no step.
+/// An `elapse` step. Repeated time and a sleep have no step.
 #[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 struct Skip {
     step: Option<u32>,
@@ -43,13 +47,21 @@ struct Skip {
     total_ms: u64,
 }
 
+/// A sleep of the machine. It begins with its skip, and then lasts until `until_us`.
+#[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+struct Sleep {
+    from_us: u64,
+    until_us: u64,
+    skipped_ms: u64,
+}
+
 /// How the clock is set from a time of the log until the next setting.
 #[derive(Clone, Copy, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 struct Setting {
     from_us: u64,
     /// What the clock reads, less [`RunClock::elapsed_ms`].
     offset_ms: i64,
-    /// What the machine's wall clock reads, less the time of the log.
+    /// What the machine's wall clock reads, less [`RunClock::machine_ms`].
     wall_offset_ms: i64,
     /// The time that a `time` step has chosen.
     chosen_ms: Option<i64>,
@@ -96,7 +108,11 @@ impl RunClock {
         }
 
         match self.log_time_us(slot.fire_ms) {
-            Some(due_us) if self.timers != Timers::ScriptedClock => self.time_ms(due_us),
+            Some(due_us) if self.timers != Timers::ScriptedClock => {
+                // The ticks that a sleep has skipped share one time of the log.
+                let wall_ms = self.wall_ms(due_us).filter(|_| self.has_slept_between(due_us, due_us));
+                self.time_ms(due_us).saturating_sub(wall_ms.map_or(0, |ms| ms.saturating_sub(slot.fire_ms)))
+            }
             _ => slot.fire_ms,
         }
     }
@@ -144,16 +160,45 @@ impl RunClock {
         }
     }
 
-    /// What the machine's wall clock reads at a time of the log. No skip moves it. `None` if the run has not begun.
+    /// What the machine's wall clock reads at a time of the log. Only a sleep's skip moves it. `None` if the run has not
+    /// begun.
     pub fn wall_ms(&self, at_us: u64) -> Option<i64> {
         self.settings.first()?;
-        Some(self.setting_at(at_us).wall_offset_ms.saturating_add((at_us / 1000).cast_signed()))
+        Some(self.setting_at(at_us).wall_offset_ms.saturating_add(self.machine_ms(at_us)))
     }
 
     /// The time of the log at which the machine's wall clock reads `wall_ms`. `None` if the run has not begun.
     pub fn log_time_us(&self, wall_ms: i64) -> Option<u64> {
-        let log_ms = wall_ms.saturating_sub(self.settings.last()?.wall_offset_ms);
-        Some(log_ms.max(0).unsigned_abs().saturating_mul(1000))
+        let mut log_ms = wall_ms.saturating_sub(self.settings.last()?.wall_offset_ms).max(0).unsigned_abs();
+        for sleep in &self.sleeps {
+            let Some(since_ms) = log_ms.checked_sub(sleep.from_us / 1000) else { break };
+            if since_ms <= sleep.skipped_ms {
+                return Some(sleep.from_us);
+            }
+            log_ms -= sleep.skipped_ms;
+        }
+
+        Some(log_ms.saturating_mul(1000))
+    }
+
+    /// Whether the machine slept at or between two moments of the log.
+    pub fn has_slept_between(&self, from_us: u64, until_us: u64) -> bool {
+        self.sleeps.iter().any(|sleep| sleep.from_us <= until_us && from_us <= sleep.until_us)
+    }
+
+    /// The part of [`RunClock::ms_between`] in which the machine slept.
+    pub fn slept_ms_between(&self, from_us: u64, until_us: u64) -> u64 {
+        let slept_ms = |sleep: &Sleep| {
+            let logged_ms = sleep.until_us.min(until_us).saturating_sub(sleep.from_us.max(from_us)) / 1000;
+            let has_skip = from_us < sleep.from_us && sleep.from_us <= until_us;
+            logged_ms.saturating_add(if has_skip { sleep.skipped_ms } else { 0 })
+        };
+        self.sleeps.iter().map(slept_ms).fold(0, u64::saturating_add)
+    }
+
+    /// When the machine first slept, from a time of the log on.
+    pub fn first_sleep_us(&self, since_us: u64) -> Option<u64> {
+        self.sleeps.iter().map(|sleep| sleep.from_us).find(|from_us| *from_us >= since_us)
     }
 
     /// The time that the latest `time` step before a moment of the log has chosen.
@@ -182,6 +227,12 @@ impl RunClock {
                 self.is_stepped = false;
                 self.skip(None, at_us, *ms);
             }
+            Kind::Slept { ms, skipped_ms } => {
+                let until_us = at_us.saturating_add(ms.saturating_sub(*skipped_ms).saturating_mul(1000));
+                self.sleeps.push(Sleep { from_us: at_us, until_us, skipped_ms: *skipped_ms });
+                self.is_stepped = false;
+                self.skip(None, at_us, *skipped_ms);
+            }
             Kind::TimePassed { .. } | Kind::StepBegan { action: Action::Wait(Wait::Ms(_)), .. } => {
                 self.is_stepped = false;
             }
@@ -206,8 +257,12 @@ impl RunClock {
         self.fired_ms.clear();
         self.latest_timer_ticks.clear();
 
+        // A sleep during an Undo is logged twice: by the old stores' run, and again by the one that begins here.
+        self.sleeps.retain(|sleep| sleep.from_us <= at_us);
+        self.skips.retain(|skip| skip.at_us <= at_us);
+
         let offset_ms = wall_ms.saturating_sub(self.elapsed_ms(at_us));
-        let wall_offset_ms = wall_ms.saturating_sub((at_us / 1000).cast_signed());
+        let wall_offset_ms = wall_ms.saturating_sub(self.machine_ms(at_us));
         self.settings.push(Setting { from_us: at_us, offset_ms, wall_offset_ms, ..Setting::default() });
     }
 
@@ -280,6 +335,12 @@ impl RunClock {
     fn setting_at(&self, at_us: u64) -> Setting {
         let count = self.settings.partition_point(|setting| setting.from_us <= at_us);
         self.settings.get(count.saturating_sub(1)).copied().unwrap_or_default()
+    }
+
+    /// The time of the log, with what the machine's sleeps have skipped until then.
+    fn machine_ms(&self, at_us: u64) -> i64 {
+        let sleeps = self.sleeps.iter().filter(|sleep| sleep.from_us <= at_us);
+        sleeps.fold((at_us / 1000).cast_signed(), |ms, sleep| ms.saturating_add_unsigned(sleep.skipped_ms))
     }
 
     fn skipped_ms(&self, until_us: u64) -> u64 {

@@ -57,6 +57,7 @@ pub(super) const KINDS: &[(&str, &[&str])] = &[
     ("broken_off", &["cause"]),
     ("time_passed", &["action"]),
     ("time_repeated", &["ms"]),
+    ("slept", &["ms", "skipped_ms"]),
 ];
 
 /// The fields of a kind of event. `None` if the kind does not exist.

@@ -73,6 +73,7 @@ fn describe(kind: &Kind, clock: &RunClock) -> (&'static str, String) {
         Kind::Undone { .. } => ("move undone", "the run restarts and replays the remaining moves".to_owned()),
         Kind::TimePassed { .. } => ("time passed", "Undo, links and saved files repeat this time".to_owned()),
         Kind::TimeRepeated { ms } => ("time repeated", format!("{ms} ms of the original run, without waiting")),
+        Kind::Slept { ms, .. } => ("machine slept", format!("for {ms} ms, in which leases ran on")),
         Kind::BrokenOff { .. } => ("run broken off", "its replicas are stopped where they are".to_owned()),
         Kind::Ended { why } => ("run ended", words::ended(*why).to_owned()),
         Kind::CatalogBound { catalog } => ("catalog bound", format!("{} schedules", catalog.len())),
