@@ -66,7 +66,7 @@ fn skipped_slot_does_not_hide_the_attempt_at_work() {
     log.enter(120.0, &inside, Some(1));
     let skipped = log.due(5100.0, "A", SETTLE);
     log.finish(5101.0, &skipped, TaskState::Due, Outcome::Skipped, "previous slot still running");
-    assert_eq!(RunProjection::of(&log.events).replicas["A"].attempts[SETTLE].id, inside.id);
+    assert!(RunProjection::of(&log.events).replicas["A"].attempts[SETTLE].is_inside());
 }
 
 #[test]

@@ -8,6 +8,8 @@ use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 use serde::{Deserialize, Serialize};
 
+use crate::TickName;
+use crate::clock::OPENING_MS;
 use crate::{KeepReason, MessageAnswer, MessageVerb, ProgramJournal, StoreKind, Tally, WireMessage};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -352,17 +354,11 @@ impl Frame {
         self.replicas.iter().filter(|replica| replica.is_running).count()
     }
 
-    /// The name of a tick on the stage: its time on the clock. Ticks that a script fired within one second are counted.
+    /// The name of a tick on the stage. One that has not fired is about to.
     pub fn tick_name(&self, tick: usize) -> String {
-        let second = |tick: usize| self.tick_times.get(tick).map(|ms| ms.div_euclid(1000));
-        match tick {
-            1 if second(1) == second(0) => "next".to_owned(),
-            2.. if second(tick) == second(tick - 1) => format!("no. {}", tick + 1),
-            _ => {
-                let time =
-                    super::time_of_day(self.tick_times.get(tick).copied().unwrap_or(self.time_ms.saturating_add(1000)));
-                time[..8].strip_suffix(":00").unwrap_or(&time[..8]).to_owned()
-            }
+        match self.tick_times.get(tick) {
+            Some(time_ms) => TickName::after(&self.tick_times[..tick], *time_ms).to_string(),
+            None => TickName::At(self.time_ms.saturating_add(OPENING_MS)).to_string(),
         }
     }
 

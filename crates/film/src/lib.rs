@@ -4,7 +4,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `focus`, `excerpt`, `index` | which job or tick a film shows, and the events that it needs |
-//! | `clock` | the time on the stage |
+//! | `clock`, `tick_name` | the time on the stage, and what a tick is called |
 //! | `config` | what stays the same during a run: the job's code, the kind of store, the bank's checks |
 //! | `frame`, `message`, `journal` | what the stage shows at one moment |
 //! | `cards` | which two replicas have a card |
@@ -52,6 +52,7 @@ mod summary;
 mod tally;
 #[cfg(test)]
 mod tests;
+mod tick_name;
 pub mod timeline;
 
 use std::collections::BTreeMap;
@@ -83,6 +84,7 @@ pub use short_names::short_name;
 pub use short_text::{AMOUNT, euros, rounded_span, seconds, span, time_of_day};
 pub use summary::{SceneResult, StrategyCost};
 pub use tally::Tally;
+pub use tick_name::TickName;
 use timeline::Timeline;
 
 /// The frames of one job or one tick of a run, up to its latest event.

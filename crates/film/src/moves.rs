@@ -7,7 +7,8 @@ use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
 use crate::caption::capitalized;
-use crate::timeline::{ItemEdge, Lane, Mark, MarkKind, Timeline};
+use crate::timeline::label::Label;
+use crate::timeline::{Mark, MarkKind, Timeline};
 use crate::{Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, Track, endpoint_title, rounded_span};
 
 impl Track {
@@ -26,19 +27,15 @@ impl Track {
             let time_ms = frame.map_or(timeline.end_ms, |frame| self.frames[frame].time_ms);
             let time_ms = time_ms.min(marks.get(insert_index).map_or(i64::MAX, |next| next.time_ms));
             let time_ms = time_ms.max(marks[..insert_index].last().map_or(i64::MIN, |before| before.time_ms));
-            let replica_prefix = replica.as_ref().map(|name| format!("{name}: ")).unwrap_or_default();
             let mark = Mark {
                 seq,
                 frame: frame.unwrap_or(self.frames.len().saturating_sub(1)),
                 time_ms,
                 item: first_item + number,
-                edge: ItemEdge::Begins,
-                lane: Lane::Top,
                 kind: MarkKind::Move,
-                words: vec![format!("{}. {replica_prefix}{label}", number + 1)],
-                until_ms: None,
+                label: Label::Move(number + 1, replica.clone(), label),
                 holder: replica,
-                is_earlier: false,
+                ..Mark::default()
             };
             marks.insert(insert_index, mark);
             min_index = insert_index + 1;

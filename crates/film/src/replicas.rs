@@ -3,12 +3,10 @@
 //! The card shows the job's code. An `Anchor` names one of its lines, the marker points at the line that runs next, and
 //! a note is the result that stands beside a line.
 
-use std::collections::BTreeMap;
-
 use domain::event::{CommandName, EffectAnswer, Kind, LoggedWhy, Why, WorkEnd};
-use domain::ids::{AttemptId, Gate};
+use domain::ids::Gate;
 use domain::log_model::Attempt;
-use domain::machine::{Outcome, TaskState};
+use domain::machine::TaskState;
 use domain::strategy::{Anchor, Commands};
 
 use crate::{AMOUNT, LockWait, MessageAnswer, MessageVerb, ReplicaSnapshot, StageConfig, StoreKind, euros, short_text};
@@ -56,7 +54,7 @@ impl ReplicaSnapshot {
             }
         }
         match kind {
-            Kind::Task { to: TaskState::Failed, .. } if is_ignored_repeat(attempt) => {
+            Kind::Task { to: TaskState::Failed, .. } if attempt.has_heard_of_repeat() => {
                 self.path.push(TaskState::Executed)
             }
             Kind::RetryPlanned { .. } => self.plans_retry = true,
@@ -231,25 +229,6 @@ impl ReplicaSnapshot {
     }
 }
 
-/// Whether the tick was tried before without success: by this replica, or by one that has failed since.
-/// `has_expired` says whether the lock's latest lease has run out.
-pub(crate) fn is_retry(
-    id: &AttemptId,
-    attempts: &BTreeMap<AttemptId, Attempt>,
-    has_fault: &dyn Fn(&AttemptId) -> bool,
-    has_expired: bool,
-    is_on_timers: bool,
-) -> bool {
-    let slot = attempts.get(id).and_then(|attempt| attempt.slot.as_ref());
-    let has_failed = |other: &AttemptId, attempt: &Attempt| match attempt.outcome() {
-        Some(Outcome::Executed) => false,
-        Some(Outcome::Skipped) => other.replica == id.replica || (has_expired && !is_on_timers),
-        Some(_) => !is_ignored_repeat(attempt),
-        None => has_fault(other) || (attempt.granted.is_some() && has_expired),
-    };
-    attempts.iter().any(|(other, attempt)| other != id && attempt.slot.as_ref() == slot && has_failed(other, attempt))
-}
-
 /// Whether a replica goes on to its release, because its lease was over before it could start the job.
 pub(crate) fn is_too_late_to_start(kind: &Kind, attempt: &Attempt) -> bool {
     let is_at_release = matches!(kind, Kind::GateReached { gate: Gate::Send(Some(CommandName::Release)), .. });
@@ -263,9 +242,4 @@ pub(crate) fn bank_reply(answer: &EffectAnswer) -> &'static str {
         EffectAnswer::Rejected(_) | EffectAnswer::GuardUnreachable(_) => "refused",
         EffectAnswer::Unknown => "timeout",
     }
-}
-
-/// For the job that is a success, although the log may end the attempt as failed.
-pub(crate) fn is_ignored_repeat(attempt: &Attempt) -> bool {
-    attempt.effect_answer.as_ref().is_some_and(EffectAnswer::is_ignored_repeat)
 }

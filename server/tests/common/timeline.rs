@@ -123,7 +123,7 @@ fn durations(film: &Film, log: &[Event]) -> Checked {
     let on_stage = |index: usize| film.time_ms(event(log, marks[index].seq).at_us).max(start_ms);
     ensure(marks.is_sorted_by_key(|mark| mark.time_ms), || "its time runs backwards".to_owned())?;
     for item in film.timeline.items().iter().filter(|item| item.kind != MarkKind::Hold) {
-        let Some(last) = item.last.filter(|last| !marks[*last].words.is_empty()) else { continue };
+        let Some(last) = item.last.filter(|last| !marks[*last].words().is_empty()) else { continue };
         let has_length = item.kind != MarkKind::Fault || item.words[0].contains(" for ");
         let Some((ms, rounding_ms)) = named_ms(&item.words[0]).filter(|_| has_length) else { continue };
         let stage_ms = on_stage(last).abs_diff(on_stage(item.first));
@@ -139,7 +139,7 @@ fn durations(film: &Film, log: &[Event]) -> Checked {
         let words = format!("paused for {}", rounded_span(ms.unsigned_abs()));
         let says_so = marks
             .iter()
-            .any(|mark| (mark.seq, mark.edge) == (frame.seq, ItemEdge::Ends) && mark.words.contains(&words));
+            .any(|mark| (mark.seq, mark.edge) == (frame.seq, ItemEdge::Ends) && mark.words().contains(&words));
         ensure(says_so, || format!("the stage says that {} was {words}", frame.who[0]))?;
     }
     Ok(())
@@ -165,7 +165,7 @@ fn leases(film: &Film) -> Checked {
         })?;
     }
     for hold in marks.iter().filter(|mark| (mark.kind, mark.edge) == (MarkKind::Hold, ItemEdge::Begins)) {
-        let Some(((ms, rounding_ms), until_ms)) = named_ms(&hold.words[0]).zip(hold.until_ms) else { continue };
+        let Some(((ms, rounding_ms), until_ms)) = named_ms(&hold.words()[0]).zip(hold.until_ms) else { continue };
         let lock_holders = film.frames[hold.frame..].iter().take(2).filter_map(|frame| frame.store.holder());
         let mut own = lock_holders.filter(|lock_holder| Some(&lock_holder.replica) == hold.holder.as_ref());
         let Some(lock_holder) = own.find(|lock_holder| lock_holder.since_ms.abs_diff(hold.time_ms) <= REORDERED_MS)
@@ -180,7 +180,7 @@ fn leases(film: &Film) -> Checked {
         }
         let stage_ms = end_ms.abs_diff(lock_holder.since_ms);
         ensure(stage_ms.abs_diff(ms) <= rounding_ms + REORDERED_MS, || {
-            format!("it says {:?}, but on the stage that lease has {stage_ms} ms", hold.words[0])
+            format!("it says {:?}, but on the stage that lease has {stage_ms} ms", hold.words()[0])
         })?;
     }
     Ok(())
@@ -204,7 +204,7 @@ fn faults(film: &Film, log: &[Event]) -> Checked {
                         && [time_ms, frame.time_ms].iter().any(|ms| mark.time_ms.abs_diff(*ms) <= 2 * REORDERED_MS)
                 })
             }
-            _ => marks.iter().any(|mark| mark.seq == frame.seq && !mark.words.is_empty()),
+            _ => marks.iter().any(|mark| mark.seq == frame.seq && !mark.words().is_empty()),
         };
         ensure(is_marked, || format!("it lacks the fault of event {}: {what}", frame.seq))?;
     }

@@ -84,6 +84,23 @@ async fn waiting_passes_night_6_but_fails_night_1_without_the_done_mark() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn nights_with_unfinished_scripts_say_what_redis_has() {
+    let folder = data_dir();
+    let lab = lab(folder.path()).await;
+
+    let graded = grade(&lab, &EXERCISE, lock(&[("acquire", "return 0")]).as_bytes()).await;
+    let story = Film::of(&graded.nights()[0].log).unwrap().timeline.list(None).join("\n");
+    assert!(story.contains("its acquire says no") && !story.contains("the lock is taken"), "{story}");
+
+    let without_expiry = "return redis.call('SETNX', KEYS[1], ARGV[1])";
+    let changes = [("acquire", without_expiry), ("renew", "return 1")];
+    let graded = grade(&lab, &EXERCISE, lock(&changes).as_bytes()).await;
+    let text = findings(&graded);
+    assert!(text.contains("A’s key never expires") && !text.contains("by renewing it"), "{text}");
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "scripts/test --all"]
 async fn two_of_the_eighteen_settings_pass_and_each_failed_night_names_its_setting() {
     let folder = data_dir();

@@ -1,6 +1,8 @@
 //! Plays the lab at random, with the moves that its buttons and menus offer, on real stores and without a browser.
 //! `AEGIS_SEEDS=17` or `AEGIS_SEEDS=200-299` makes the long test play other seeds.
 
+mod times;
+
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;

@@ -196,3 +196,28 @@ expect = { outcomes = { B = ["skipped", "executed"] } }
     .await;
     assert_held(&finished);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_renews_its_lease_is_late_only_if_it_waits_after_its_work() {
+    let outcome = async |work: &str| {
+        let finished = run_text(&format!(
+            r#"
+            name = "renewed"
+            setup = {{ strategy = "pg-lease", replicas = ["A"], lease_ms = 1800000, work_ms = 3000000, renew = true }}
+            step = [
+                {{ fire = {{ schedule = "settle-invoices" }} }},
+                {{ step = {{ replica = "A", until = "work" }} }},
+                {work}
+                {{ pass_time = {{ ms = 3000000 }} }},
+                {{ advance = {{ replica = "A", until = "done" }} }},
+            ]
+            "#
+        ))
+        .await;
+        finished.verdict.ticks[0].outcome
+    };
+
+    assert_eq!(outcome("").await, Some(domain::outcome::TickOutcome::Once));
+    // This step does all the work, so the job then stands before its payment for the time that passes.
+    assert_eq!(outcome(r#"{ step = "A" },"#).await, Some(domain::outcome::TickOutcome::Late));
+}

@@ -4,13 +4,13 @@ use domain::action::{Action, Drain};
 use domain::event::{Blame, CommandName, EffectAnswer, Event, Kind, ProcessName, ProcessState, Schedule, Source};
 use domain::ids::{AttemptId, Endpoint, Slot};
 use domain::incident::Incident;
-use domain::log_model::{LockReading, Moment};
+use domain::log_model::{Attempt, LockReading, Moment};
 use domain::setup::{Setup, StrategyName};
 use domain::strategy::LockAt;
 
 use super::RunProjection;
 use super::recent::{DoneMark, LoggedAction, RecordedPayment};
-use super::replica::{AttemptView, LabReplica, ProcessStatus};
+use super::replica::{LabReplica, ProcessStatus};
 use super::setup_period::SetupPeriod;
 
 impl RunProjection {
@@ -180,12 +180,15 @@ impl RunProjection {
         self.recent.tick_seq = event.seq;
     }
 
-    fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut AttemptView> {
+    fn attempt_mut(&mut self, id: &AttemptId) -> Option<&mut Attempt> {
         self.replicas.get_mut(&id.replica)?.attempt_mut(id)
     }
 
     fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
-        let at_us = event.at_us;
+        if let Kind::SlotDue { attempt, slot, .. } = &event.kind {
+            self.record_latest_slot(event, slot);
+            self.replicas.entry(name.to_owned()).or_default().begin_attempt(attempt, &slot.schedule);
+        }
 
         let mut machine = None;
         if let Some(attempt) = event.kind.attempt().and_then(|id| self.attempt_mut(id)) {
@@ -212,19 +215,6 @@ impl RunProjection {
 
                 if replica.process == ProcessStatus::Starting {
                     replica.process = ProcessStatus::Running;
-                }
-            }
-            Kind::SlotDue { attempt, slot, lock, .. } => {
-                self.record_latest_slot(event, slot);
-                let replica = self.replicas.entry(name.to_owned()).or_default();
-
-                // If the replica is still working on the previous slot, it skips the new one. Keep showing the running
-                // attempt.
-                let is_busy = replica.attempts.get(&slot.schedule).is_some_and(|previous| {
-                    previous.finished.is_none() && previous.id.incarnation == attempt.incarnation
-                });
-                if !is_busy {
-                    replica.add_attempt(AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at_us));
                 }
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),

@@ -144,6 +144,8 @@ fn has_late_timer(view: &FactsView) -> bool {
     }
     view.attempts().any(|(_, attempt)| {
         let first_us = attempt.slot.as_ref().and_then(|slot| first_finished_us.get(slot));
-        first_us.is_some_and(|first_us| *first_us < attempt.held_us().unwrap_or(attempt.began_us))
+        // A waiter gets the lock after another has finished, but it has asked before.
+        let asked_us = attempt.commands.values().find_map(|command| Some(command.sent?.at_us));
+        first_us.is_some_and(|first_us| *first_us < asked_us.or(attempt.held_us()).unwrap_or(attempt.began_us))
     })
 }

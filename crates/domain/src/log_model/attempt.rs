@@ -4,7 +4,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::Moment;
-use crate::event::{EffectAnswer, Event, Kind};
+use crate::event::{CommandName, EffectAnswer, Event, Kind, Reply};
 use crate::ids::{Endpoint, Gate, LockName, Slot};
 use crate::machine::Outcome;
 
@@ -26,7 +26,17 @@ pub struct Attempt {
     pub slot: Option<Slot>,
     /// The lock for which the attempt competes.
     pub lock: Option<LockName>,
+    /// When its slot was due, in microseconds. `None` if the log has only the rest of the attempt.
+    pub due_us: Option<u64>,
+    /// The state of the strategy's machine. Empty before the first transition.
+    pub machine: String,
+    /// Whether it has sent a request for the lock.
+    pub has_asked: bool,
+    /// Whether the latest such request has timed out.
+    pub is_unanswered: bool,
     pub granted: Option<Grant>,
+    /// The gate that it has reached last, until it passes one.
+    pub gate: Option<Gate>,
     /// The number of gates at which the attempt waits. There can be two, because the lease renewal and the job's
     /// work can each wait at a gate.
     pub gates: u32,
@@ -37,6 +47,8 @@ pub struct Attempt {
     pub effect_sent_us: Option<u64>,
     /// The answer to the attempt's effect, as the replica received it.
     pub effect_answer: Option<EffectAnswer>,
+    /// Whether the sink has accepted or rejected the effect, even if the replica has not heard of it.
+    pub is_effect_settled: bool,
     /// When the attempt left its critical section.
     pub left: Option<Moment>,
     pub finished: Option<(Outcome, Moment)>,
@@ -89,6 +101,12 @@ impl Attempt {
         self.finished.map(|(outcome, _)| outcome)
     }
 
+    /// Whether the sink has answered that it ignores a repeat. The job is then a success, although the log may end the
+    /// attempt as failed.
+    pub fn has_heard_of_repeat(&self) -> bool {
+        self.effect_answer.as_ref().is_some_and(EffectAnswer::is_ignored_repeat)
+    }
+
     pub fn schedule(&self) -> Option<&str> {
         self.slot.as_ref().map(|slot| slot.schedule.as_str())
     }
@@ -101,6 +119,15 @@ impl Attempt {
             Kind::SlotDue { slot, lock, .. } | Kind::SlotTaken { slot, lock, .. } => {
                 self.slot = Some(slot.clone());
                 self.lock = Some(lock.clone());
+                self.due_us.get_or_insert(at.at_us);
+            }
+            Kind::Strategy { to, .. } => self.machine.clone_from(to),
+            Kind::Sent { command, .. } if command.name == CommandName::Acquire => {
+                self.has_asked = true;
+                self.is_unanswered = false;
+            }
+            Kind::Answered { name, reply: Reply::Unknown, .. } if *name == CommandName::Acquire => {
+                self.is_unanswered = true;
             }
             Kind::Granted { lock, epoch, trusted_until_us, nodes, .. } => {
                 self.lock = Some(lock.clone());
@@ -118,9 +145,14 @@ impl Attempt {
             }
             Kind::GateReached { gate, .. } => {
                 self.gates += 1;
+                self.gate = Some(gate.clone());
                 self.at_enter_us = self.at_enter_us.or((*gate == Gate::Enter).then_some(at.at_us));
             }
-            Kind::GatePassed { .. } => self.gates = self.gates.saturating_sub(1),
+            Kind::GatePassed { .. } => {
+                self.gates = self.gates.saturating_sub(1);
+                self.gate = None;
+            }
+            Kind::EffectSettled { .. } => self.is_effect_settled = true,
             Kind::EffectSent { .. } => self.effect_sent_us = Some(at.at_us),
             Kind::EffectAnswered { answer, .. } => self.effect_answer = Some(answer.clone()),
             Kind::Left { .. } => self.left = Some(at),

@@ -4,6 +4,7 @@
 //! nothing here depends on the order in which events of different sources arrive.
 //!
 //! - [`RunClock`]: the time of each event and tick, with the time that the run has skipped.
+//! - [`RunModel`]: the attempts and faults at one moment, and which attempts are retries.
 //! - [`Attempt`]: slot, lock, grant, critical section and outcome of one attempt.
 //! - [`ProcessRecords`]: the processes of all replicas.
 //! - [`Faults`]: past and present faults.
@@ -15,6 +16,7 @@ mod fault;
 mod moves;
 mod process;
 mod report;
+mod run;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -23,6 +25,7 @@ pub use clock::RunClock;
 pub use fault::{FaultSpan, Faults};
 pub use process::{ProcessRecord, ProcessRecords};
 pub use report::{LockReading, SettledEffect};
+pub use run::RunModel;
 
 use crate::event::{Event, Param};
 

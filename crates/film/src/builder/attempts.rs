@@ -3,6 +3,7 @@
 use domain::action::Direction;
 use domain::event::{CommandName, EffectAnswer, Event, Kind, LoggedWhy, Param, StoreCommand, Why};
 use domain::ids::{AttemptId, Endpoint, Gate};
+use domain::log_model::Attempt;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::strategy::{Anchor, WAITING};
 
@@ -10,8 +11,8 @@ use super::{FilmBuilder, StepScope};
 use crate::excerpt::attempt_of;
 use crate::message::UNREAD;
 use crate::outline::{GAVE_UP, SENT};
-use crate::replicas::{is_ignored_repeat, is_retry, is_too_late_to_start};
-use crate::{AuditRow, FrameChange, Health, KeepReason, LockWait, MessageVerb, StoreKind, short_text};
+use crate::replicas::is_too_late_to_start;
+use crate::{AuditRow, FrameChange, KeepReason, LockWait, MessageVerb, StoreKind, short_text};
 
 impl FilmBuilder {
     pub(super) fn handle_attempt_event(&mut self, event: &Event) {
@@ -28,7 +29,7 @@ impl FilmBuilder {
         match &event.kind {
             Kind::Audited { slot, outcome, .. } => {
                 let Some(tick) = self.tick_of(slot) else { return };
-                let is_ignored_repeat = self.attempts.get(id).is_some_and(is_ignored_repeat);
+                let is_ignored_repeat = self.model.attempts.get(id).is_some_and(Attempt::has_heard_of_repeat);
                 let is_lost = self.shown_attempts.get(name) == Some(id) && self.replica(name).was_too_late_to_start();
                 let outcome = match outcome {
                     _ if is_ignored_repeat => Outcome::Executed,
@@ -70,7 +71,8 @@ impl FilmBuilder {
     /// Puts this attempt on its replica's card, unless the card still shows another attempt that has not finished.
     /// Returns whether the card now shows this attempt.
     fn show_attempt_on_card(&mut self, id: &AttemptId) -> bool {
-        let is_unfinished = |id: &AttemptId| self.attempts.get(id).is_some_and(|attempt| attempt.finished.is_none());
+        let is_unfinished =
+            |id: &AttemptId| self.model.attempts.get(id).is_some_and(|attempt| attempt.finished.is_none());
         match self.shown_attempts.get(&id.replica) {
             Some(shown) if shown == id => return true,
             Some(shown) if is_unfinished(shown) && shown.incarnation >= id.incarnation => return false,
@@ -92,12 +94,8 @@ impl FilmBuilder {
     }
 
     pub(super) fn is_retry(&self, id: &AttemptId) -> bool {
-        let has_fault = |other: &AttemptId| {
-            self.current.replica(&other.replica).is_some_and(|replica| replica.health != Health::Up)
-                || self.processes.of_attempt(other).is_some_and(|process| process.gone.is_some())
-        };
         let has_expired = self.current.store.state() == LockState::Expired;
-        is_retry(id, &self.attempts, &has_fault, has_expired, self.film.config.is_on_timers)
+        self.model.is_retry(id, has_expired, self.film.config.is_on_timers)
     }
 
     fn handle_shown_attempt(&mut self, id: &AttemptId, event: &Event) {
@@ -114,7 +112,7 @@ impl FilmBuilder {
             _ => {}
         }
         let tick = self.tick_of_attempt(id);
-        let Some(attempt) = self.attempts.get(id) else { return };
+        let Some(attempt) = self.model.attempts.get(id) else { return };
         let Some(replica) = self.current.replicas.iter_mut().find(|replica| replica.name == name) else { return };
         // A quorum lock may hear from its last nodes after the attempt has ended.
         if replica.state().is_final() && matches!(event.kind, Kind::Sent { .. } | Kind::Answered { .. }) {

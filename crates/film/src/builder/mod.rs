@@ -24,7 +24,7 @@ use domain::action::Call;
 use domain::application::Trial;
 use domain::event::{Event, Kind, LoggedWhy, ProcessName, Why};
 use domain::ids::{AttemptId, LockName, Slot};
-use domain::log_model::{Attempt, ProcessRecords};
+use domain::log_model::RunModel;
 use domain::machine::Outcome;
 use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::strategy::Commands;
@@ -55,8 +55,7 @@ pub(crate) struct FilmBuilder {
     focus: Focus,
     /// `false` during the lead-in, which makes no frames.
     is_recording: bool,
-    attempts: BTreeMap<AttemptId, Attempt>,
-    processes: ProcessRecords,
+    model: RunModel,
     /// The attempt that each replica's card shows.
     shown_attempts: BTreeMap<String, AttemptId>,
     /// The attempts of a fleet that find the lock taken.
@@ -130,8 +129,7 @@ impl FilmBuilder {
             current,
             focus,
             is_recording: false,
-            attempts: BTreeMap::new(),
-            processes: ProcessRecords::default(),
+            model: RunModel::default(),
             shown_attempts: BTreeMap::new(),
             skipped_attempts: skipped_attempts(excerpt),
             unanswered_requests: BTreeMap::new(),
@@ -176,9 +174,7 @@ impl FilmBuilder {
             self.current.time_ms = self.current.time_ms.max(self.film.frames[0].time_ms);
         }
         self.note_tick(&event.kind);
-        if let Some(id) = event.kind.attempt() {
-            self.attempts.entry(id.clone()).or_default().apply(event);
-        }
+        self.model.apply(event);
         self.add_to_tally(&event.kind);
         match &event.kind {
             Kind::StepBegan { action, .. } => self.begin_step(action, event.at_us),
@@ -195,10 +191,7 @@ impl FilmBuilder {
             }
             Kind::FaultBegan { what, .. } => self.begin_fault(what),
             Kind::FaultEnded { what, .. } => self.end_fault(what),
-            Kind::Process { process: ProcessName::Replica(name), state, .. } => {
-                self.processes.apply(event);
-                self.change_process(name, *state);
-            }
+            Kind::Process { process: ProcessName::Replica(name), state, .. } => self.change_process(name, *state),
             Kind::AdapterFailed { name, .. } => self.begin_frame(FrameChange::AdapterFailed, Some(name), None),
             Kind::StoreSays { .. } | Kind::Key { .. } | Kind::Row { .. } => self.read_store(event),
             Kind::EffectSettled { .. } => self.handle_bank_decision(event),
@@ -276,7 +269,7 @@ impl FilmBuilder {
     }
 
     fn tick_of_attempt(&self, id: &AttemptId) -> Option<usize> {
-        self.tick_of(self.attempts.get(id)?.slot.as_ref()?)
+        self.tick_of(self.model.attempts.get(id)?.slot.as_ref()?)
     }
 
     fn read_store(&mut self, event: &Event) {

@@ -66,6 +66,7 @@ impl FilmBuilder {
         let name = &id.replica;
         let Some(tick) = self.tick_of_attempt(id) else { return };
         let mut process_attempts = self
+            .model
             .attempts
             .iter()
             .filter(|(other_id, _)| other_id.replica == *name && other_id.incarnation == id.incarnation);

@@ -326,6 +326,18 @@ fn a_busy_machine_changes_no_words_of_a_script() {
 }
 
 #[test]
+fn timers_that_stop_are_no_new_set_up() {
+    let story = |change: serde_json::Value| {
+        let mut log = under("none");
+        log.pays(10, "A.1.1", 1, EffectAnswer::Accepted);
+        as_text(log.json(20, "runner", "set", json!({ "change": change, "setup": { "strategy": "none" } })))
+    };
+
+    assert!(story(json!({ "cron": false })).ends_with("the timers stop."));
+    assert!(story(json!({ "cron": false, "lease_ms": 5000 })).ends_with("new set-up."));
+}
+
+#[test]
 fn by_hand_an_earlier_job_keeps_its_durations_beside_a_later_one() {
     let mut log = under("none");
     log.job = "backup";
@@ -511,7 +523,7 @@ fn even_the_shortest_words_of_a_late_payment_name_its_tick() {
     log.due(10, "A.1.1", 1).entered(11, "A.1.1").pays(100, "B.1.1", 2, EffectAnswer::Accepted);
     log.paying(200, "A.1.1", 1).settled(201, "A.1.1", 1, EffectAnswer::Accepted);
     let payments = timeline(&log).marks.into_iter().filter(|mark| mark.kind == MarkKind::Paid);
-    assert_eq!(payments.map(|mut mark| mark.words.pop().unwrap()).collect::<Vec<_>>(), ["pays", "pays for 00:01"]);
+    assert_eq!(payments.map(|mark| mark.words().pop().unwrap()).collect::<Vec<_>>(), ["pays", "pays for 00:01"]);
 }
 
 #[test]

@@ -306,7 +306,7 @@ fn space_requests<'a>(
             lanes.len() - 1
         });
         let is_repeat =
-            latest_item_by_lane.get(&lane).is_some_and(|last| (last.kind, last.words) == (item.kind, item.words));
+            latest_item_by_lane.get(&lane).is_some_and(|last| (last.kind, &last.words) == (item.kind, &item.words));
         let request = &mut space_requests[item.first];
         request.kind = Some(item.kind);
         if item.kind == MarkKind::Renewal || (item.kind == MarkKind::Skip && is_repeat && is_scaled) {

@@ -344,7 +344,7 @@ impl RunRenderer<'_> {
         LaneItem {
             request: LabelRequest {
                 kind: item.kind,
-                words: item.words.to_vec(),
+                words: item.words.clone(),
                 x: start..end.min(axis.width),
                 row: row.unwrap_or(0),
                 is_optional,

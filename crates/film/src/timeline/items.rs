@@ -14,7 +14,7 @@ pub struct TimelineItem<'a> {
     pub last: Option<usize>,
     pub lane: &'a Lane,
     pub kind: MarkKind,
-    pub words: &'a [String],
+    pub words: Vec<String>,
     pub until_ms: Option<i64>,
 }
 
@@ -23,7 +23,8 @@ pub(super) fn items(marks: &[Mark], until: Option<Until>) -> Vec<TimelineItem<'_
     let mut items: Vec<TimelineItem> = Vec::new();
     let mut index_by_item_id = BTreeMap::new();
     for (index, mark) in marks.iter().enumerate().filter(|(_, mark)| until.is_none_or(|until| until.includes(mark))) {
-        let Mark { lane, kind, words, until_ms, .. } = mark;
+        let Mark { lane, kind, until_ms, .. } = mark;
+        let words = mark.words();
         if mark.edge == ItemEdge::Begins {
             index_by_item_id.insert(mark.item, items.len());
             items.push(TimelineItem { first: index, last: None, lane, kind: *kind, words, until_ms: *until_ms });

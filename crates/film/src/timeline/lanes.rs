@@ -70,7 +70,7 @@ impl Lanes {
 fn is_alike(one: &Mark, other: &Mark, tolerance_ms: u64) -> bool {
     let tolerance_ms = if one.kind == MarkKind::Late { 0 } else { tolerance_ms };
     // The words of an end have a duration, which is never quite the same.
-    let says_the_same = one.edge == ItemEdge::Ends || one.words == other.words;
+    let says_the_same = one.edge == ItemEdge::Ends || one.words() == other.words();
     (one.edge, one.kind) == (other.edge, other.kind)
         && says_the_same
         && one.time_ms.abs_diff(other.time_ms) <= tolerance_ms
@@ -87,10 +87,7 @@ fn merge_lane_marks(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept_marks: 
         let is_last = edge == ItemEdge::Ends || (kind == MarkKind::Note && follows_bar);
         let chosen = if is_last { alike_indices().max() } else { alike_indices().min() }.unwrap_or(*first_index);
         alike_indices().for_each(|index| kept_marks[index] = None);
-        let mut mark = Mark { item, lane: shared_lane, ..marks[chosen].clone() };
-        if !kind.is_bar() {
-            mark.words.iter_mut().for_each(|words| *words += &format!(" ×{}", lane.len()));
-        }
-        kept_marks[chosen] = Some(mark);
+        let shared_by = if kind.is_bar() { None } else { Some(lane.len()) };
+        kept_marks[chosen] = Some(Mark { item, lane: shared_lane, shared_by, ..marks[chosen].clone() });
     }
 }

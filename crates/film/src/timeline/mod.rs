@@ -1,12 +1,13 @@
 //! What happened when: a lane for each replica and one for the lock, on the stage's clock.
 //!
 //! A [`Timeline`] is a list of marks, read from the same events as a film. A mark never changes once it is in the list:
-//! a later mark ends a bar, or gives it new words. So the picture at any moment needs only the marks up to that moment,
+//! a later mark ends a bar, or gives it a new label. So the picture at any moment needs only the marks up to that moment,
 //! and a page that must not know the ending does not get the others.
 //!
 //! | module | what it does |
 //! |---|---|
 //! | `read` | makes the marks from a log |
+//! | [`label`], `words` | what a mark says, as values and in English |
 //! | `window` | chooses the ticks of a long run that a timeline shows |
 //! | `items` | joins the marks into points and bars, and tells them as a list |
 //! | `lanes` | lets the replicas of a fleet that do the same share a lane |
@@ -19,19 +20,24 @@ mod axis;
 mod columns;
 mod drawing;
 mod items;
+pub mod label;
 mod labels;
 mod lanes;
 mod read;
 mod window;
+mod words;
 
 pub use columns::Alignment;
 pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, TimelineStack, ZOOM};
 pub use items::TimelineItem;
+use label::{Label, PaidTick};
 pub use labels::{LabelPlacement, TextAnchor, TimelineLabel, text_width};
 pub use lanes::NAME_CHARS;
 pub(crate) use read::read;
 use serde::{Deserialize, Serialize};
 pub use window::{TickIndex, TickWindow};
+
+use crate::TickName;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeline {
@@ -49,7 +55,7 @@ pub struct Timeline {
 }
 
 /// The beginning, a change or the end of an [`TimelineItem`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
     /// The event by which the lab knows of it.
     pub seq: u64,
@@ -60,11 +66,11 @@ pub struct Mark {
     pub item: usize,
     pub edge: ItemEdge,
     pub lane: Lane,
-    #[serde(rename = "sign")]
     pub kind: MarkKind,
-    /// Ways to name the item, the longest first. If there are none, those of its earlier marks stay.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub words: Vec<String>,
+    pub label: Label,
+    /// How many replicas of a shared lane have this point, if there are several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_by: Option<usize>,
     /// When a hold's lease ends, or the time that the clock was set to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_ms: Option<i64>,
@@ -76,23 +82,36 @@ pub struct Mark {
     pub is_earlier: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+impl Mark {
+    /// Ways to name its item, the longest first. If there are none, those of the item's earlier marks stay.
+    pub fn words(&self) -> Vec<String> {
+        let mut words = self.label.words();
+        if let Some(count) = self.shared_by {
+            words.iter_mut().for_each(|text| *text += &format!(" ×{count}"));
+        }
+        words
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ItemEdge {
+    #[default]
     Begins,
     Changes,
     Ends,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lane {
     /// The ticks, and whatever concerns the whole run.
+    #[default]
     Top,
     Lock,
     Replica(String),
 }
 
 /// What kind of thing an item is. Its name is a class in the style sheet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum MarkKind {
     /// A job. Under a lock test, the time from a caller's acquire to its release.
@@ -123,7 +142,6 @@ pub enum MarkKind {
     Refused,
     Crash,
     /// A fault that has no duration.
-    #[serde(rename = "Blow")]
     InstantFault,
     Renewal,
     Expiry,
@@ -132,6 +150,7 @@ pub enum MarkKind {
     Loss,
     Breach,
     ClockSet,
+    #[default]
     Note,
     /// A learner's move in a puzzle.
     Move,
@@ -209,6 +228,24 @@ impl Timeline {
         self.zero_ms = Some(self.zero_ms.unwrap_or(0).saturating_add(start_ms));
     }
 
+    /// Names the first tick after the time for which it was planned, although a late timer has fired it.
+    pub fn name_first_tick(&mut self, planned_ms: i64) {
+        let mut first = None;
+        for mark in &mut self.marks {
+            let name = match &mut mark.label {
+                Label::Tick(name) | Label::Unpaid(name) => name,
+                Label::Paid(payment) => match &mut payment.tick {
+                    PaidTick::Latest(name) | PaidTick::Earlier(name) => name,
+                    PaidTick::Obvious | PaidTick::NotShown => continue,
+                },
+                _ => continue,
+            };
+            if *first.get_or_insert(*name) == *name {
+                *name = TickName::At(planned_ms);
+            }
+        }
+    }
+
     fn first_tick_ms(&self) -> Option<i64> {
         self.marks.iter().find(|mark| mark.kind == MarkKind::Tick).map(|mark| mark.time_ms)
     }
@@ -216,20 +253,9 @@ impl Timeline {
     /// Marks the event at which a user's lock broke a promise. `time_ms` is that event's time on the stage.
     pub fn add_breach(&mut self, promise: domain::promise::Promise, seq: u64, time_ms: i64) {
         let time_ms = time_ms.clamp(self.start_ms(), self.end_ms.max(self.start_ms()));
-        let name = format!("breaks “{}”", promise.title());
-        let mark = Mark {
-            seq,
-            frame: 0,
-            time_ms,
-            item: self.marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0),
-            edge: ItemEdge::Begins,
-            lane: Lane::Top,
-            kind: MarkKind::Breach,
-            words: vec![format!("{name}: {}", promise.meaning()), name],
-            until_ms: None,
-            holder: None,
-            is_earlier: false,
-        };
+        let item = self.marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0);
+        let mark =
+            Mark { seq, time_ms, item, kind: MarkKind::Breach, label: Label::Breach(promise), ..Mark::default() };
         self.marks.insert(self.marks.partition_point(|other| (other.time_ms, other.seq) <= (time_ms, seq)), mark);
     }
 

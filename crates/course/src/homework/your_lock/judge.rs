@@ -201,12 +201,17 @@ impl NightRun<'_> {
             Some(_) => format!("{replica} waited, found the done mark, and did not pay again"),
             None => format!("{replica} skipped the tick"),
         };
+        let is_key_without_expiry = |event: &Event| matches!(event.kind, Kind::Key { value: Some(_), pttl_ms: -1, .. });
+
         match self.night {
             Night::WakeTogether => format!("A paid. {}.", stayed_out("B")),
             Night::Crash => format!(
                 "B gave up in time. After A’s lease of {}, somebody fired the tick again, and B paid.",
                 span(self.setup.lease_ms)
             ),
+            Night::LongJob if self.log.iter().any(is_key_without_expiry) => {
+                format!("A’s key never expires, so it outlasted the job. {}.", stayed_out("B"))
+            }
             Night::LongJob => format!("A kept the lock by renewing it. {}.", stayed_out("B")),
             Night::LateRenewal => "A stopped when its lease ended, and B paid. Your `renew` told A no.".to_owned(),
             Night::LateRelease => format!("B kept the lock. {}.", stayed_out("C")),

@@ -51,6 +51,10 @@ impl Move {
                 (names.first(), action.name().to_owned())
             }
             Action::PassLease => (None, "lease runs out".to_owned()),
+            Action::Node(NodeAction::ClockShift { clock_shift: Endpoint::Redis(node), ms }) => {
+                let way = if *ms < 0 { "back" } else { "ahead" };
+                (None, format!("the clock of node {node} jumps {} {way}", film::span(ms.unsigned_abs())))
+            }
             _ => (None, action.describe().mark.unwrap_or_else(|| action.name().to_owned())),
         };
         Move { replica: replica.cloned(), label, actions: vec![action] }

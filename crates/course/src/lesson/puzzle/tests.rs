@@ -77,3 +77,9 @@ fn each_approach_has_hints_and_only_the_lesson_shows_solutions() {
         }
     }
 }
+
+#[test]
+fn a_clock_jump_is_named_in_words() {
+    let jump = domain::action::NodeAction::ClockShift { clock_shift: Endpoint::Redis(1), ms: -5000 };
+    assert_eq!(moves::Move::of(Action::Node(jump)).label, "the clock of node 1 jumps 5 s back");
+}

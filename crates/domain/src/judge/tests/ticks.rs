@@ -135,6 +135,15 @@ fn a_fault_is_named_after_the_moment_at_which_it_struck() {
 }
 
 #[test]
+fn a_waiter_that_asked_in_time_has_no_late_timer() {
+    let mut log = TestLog::running();
+    log.due(10, "B.1.1", 1).sent(11, "B.1.1", "acquire", Endpoint::Postgres);
+    log.pays(210, "A.1.1").granted(300, "B.1.1", &[Endpoint::Postgres]);
+
+    assert_eq!(log.verdict().disturbances_in_words(), "No fault");
+}
+
+#[test]
 fn a_takeover_lasts_as_long_as_the_time_that_was_skipped() {
     let verdict = TestLog::running().crashes(50, "A.1.1").skips_time(60, 3000).takes(149, "B.1.1").verdict();
     assert_eq!(verdict.takeover_with_skips_ms, [Some(3100)]);

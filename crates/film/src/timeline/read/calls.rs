@@ -6,8 +6,9 @@ use domain::action::{Action, Call, Direction, Request};
 use domain::event::{CommandName, Event, Kind, Reply};
 use domain::strategy::own::protocol::Loss;
 
-use super::{TimelineReader, words};
+use super::TimelineReader;
 use crate::timeline::MarkKind;
+use crate::timeline::label::{Label, Remark};
 use crate::{MessageAnswer, MessageVerb, short_text};
 
 #[derive(Default)]
@@ -46,11 +47,7 @@ impl TimelineReader<'_> {
                 ..
             } => {
                 if let Some(command) = self.calls.stuck_commands.remove(replica) {
-                    self.begin_in_replica_lane(
-                        replica,
-                        MarkKind::InstantFault,
-                        vec![format!("its {command} arrives late"), format!("late {command}")],
-                    );
+                    self.begin_in_replica_lane(replica, MarkKind::InstantFault, Label::LateCommand(command));
                 }
             }
             _ => {}
@@ -59,7 +56,7 @@ impl TimelineReader<'_> {
 
     fn report_loss(&mut self, replica: &str, lock: Option<String>) {
         if lock.is_none_or(|lock| lock == self.config.schedule) {
-            self.begin_in_replica_lane(replica, MarkKind::Note, words(["is told that its lock is lost", "told: lost"]));
+            self.remark(replica, MarkKind::Note, Remark::ToldOfLoss);
         }
     }
 
@@ -67,9 +64,7 @@ impl TimelineReader<'_> {
         let default_lock = self.setup.catalog().into_iter().next().map(|job| job.name);
         let other_lock = lock.clone().or(default_lock).filter(|lock| *lock != self.config.schedule);
         match (request, other_lock) {
-            (Request::Cancel, _) => {
-                _ = self.begin_in_replica_lane(replica, MarkKind::Note, words(["cancels its call", "cancels"]))
-            }
+            (Request::Cancel, _) => self.remark(replica, MarkKind::Note, Remark::CancelsCall),
             (_, Some(other_lock)) => _ = self.calls.other_locks.insert(replica.clone(), other_lock),
             (request, None) => {
                 self.calls.other_locks.remove(replica);
@@ -82,7 +77,7 @@ impl TimelineReader<'_> {
                     }
                     Request::Release => {
                         self.end_jobs(replica, None);
-                        self.begin_in_replica_lane(replica, MarkKind::Note, words(["release()"]));
+                        self.remark(replica, MarkKind::Note, Remark::CallsRelease);
                     }
                     Request::Renew { .. } | Request::Cancel => {}
                 }
@@ -93,9 +88,11 @@ impl TimelineReader<'_> {
     fn end_call(&mut self, replica: &str, command: CommandName, reply: &Reply) {
         let Some(verb) = MessageVerb::of(command) else { return };
         let (text, answer) = short_text::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
-        if let Some(lock) = self.calls.other_locks.get(replica) {
-            let labels = vec![format!("{command}() of “{lock}”: {text}"), "another lock".to_owned()];
-            self.begin_in_replica_lane(replica, MarkKind::Note, labels);
+        let lock = self.calls.other_locks.get(replica).cloned();
+        let is_other_lock = lock.is_some();
+        let label = Label::Call { name: command.to_string(), lock, reply: text };
+        if is_other_lock {
+            self.begin_in_replica_lane(replica, MarkKind::Note, label);
             return;
         }
         self.stop_waiting(replica);
@@ -107,6 +104,6 @@ impl TimelineReader<'_> {
             (MessageVerb::Acquire, MessageAnswer::No) => MarkKind::Skip,
             _ => MarkKind::Note,
         };
-        self.begin_in_replica_lane(replica, kind, vec![format!("{command}(): {text}"), text]);
+        self.begin_in_replica_lane(replica, kind, label);
     }
 }

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 
-use domain::action::{Action, Direction, NodeAction};
+use domain::action::{Action, NodeAction};
 use domain::application::{BankErrorTiming, Note, Strike, Trial};
 use domain::event::{Event, Fault, Kind, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
-use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
-use crate::caption::join_names;
+use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader};
+use crate::timeline::label::{DataLoss, FaultLabel, Label, PlaceInJob, Remark, StoreFault, StoreName};
 use crate::timeline::{Lane, MarkKind};
-use crate::{StoreKind, WorkloadKind, endpoint_title, link_of, rounded_span, span};
+use crate::{StoreKind, WorkloadKind, link_of};
 
 /// Faults of one kind that strike a replica's links within this time share a bar.
 const SHARED_BAR_WINDOW_MS: u64 = 100;
@@ -19,11 +19,9 @@ const SHARED_BAR_WINDOW_MS: u64 = 100;
 #[derive(Default)]
 pub(super) struct FaultTracker {
     /// The bar of each paused replica, and where in its job the pause began.
-    pauses: BTreeMap<String, (ItemHandle, Option<&'static str>)>,
+    pauses: BTreeMap<String, (ItemHandle, Option<PlaceInJob>)>,
     down_bars: BTreeMap<String, ItemHandle>,
     bars: Vec<FaultBar>,
-    /// The faults in `bars` that have not ended.
-    pub active_faults: Vec<Fault>,
     trial: Option<Trial>,
 }
 
@@ -33,7 +31,7 @@ struct FaultBar {
     faults: Vec<Fault>,
     /// How many of `faults` have not ended.
     active_count: usize,
-    words: Vec<String>,
+    label: FaultLabel,
 }
 
 impl FaultTracker {
@@ -49,10 +47,6 @@ impl FaultTracker {
         }
         Some(self.down_bars.get(replica)?.since_ms)
     }
-
-    pub fn has_fault(&self, replica: &str) -> bool {
-        self.is_paused(replica) || self.down_bars.contains_key(replica)
-    }
 }
 
 impl TimelineReader<'_> {
@@ -64,11 +58,7 @@ impl TimelineReader<'_> {
             Kind::StepBegan { action, .. } => self.begin_step(action),
             Kind::Application { note } => self.handle_note(note),
             Kind::AdapterFailed { name, .. } => {
-                self.begin_in_replica_lane(
-                    name,
-                    MarkKind::InstantFault,
-                    words(["its lock adapter fails", "adapter fails"]),
-                );
+                self.remark(name, MarkKind::InstantFault, Remark::AdapterFails);
             }
             _ => {}
         }
@@ -80,33 +70,23 @@ impl TimelineReader<'_> {
             Fault::Restart { process: ProcessName::Replica(name) }
                 if self.config.workload == WorkloadKind::Application =>
             {
-                self.begin_in_replica_lane(
-                    name,
-                    MarkKind::InstantFault,
-                    words(["is asked to shut down", "told to stop"]),
-                );
+                self.remark(name, MarkKind::InstantFault, Remark::AskedToShutDown);
             }
             Fault::Kill { process: ProcessName::Replica(name) }
             | Fault::Restart { process: ProcessName::Replica(name) } => {
-                self.stop_replica(name, MarkKind::Crash, words(["crashes"]));
+                self.stop_replica(name, MarkKind::Crash, Remark::Crashes);
             }
             Fault::Terminate { replica } => {
-                self.begin_in_replica_lane(
-                    replica,
-                    MarkKind::InstantFault,
-                    words(["Postgres ends its sessions", "sessions end"]),
-                );
+                self.remark(replica, MarkKind::InstantFault, Remark::SessionsEnded);
             }
             Fault::ErrorReply { replica, endpoint, error } => {
-                let labels =
-                    vec![format!("{} answers with {error}", self.title(*endpoint)), "gets an error".to_owned()];
-                self.begin_in_replica_lane(replica, MarkKind::InstantFault, labels);
+                let label = Label::ErrorReply(self.store_name(*endpoint), *error);
+                self.begin_in_replica_lane(replica, MarkKind::InstantFault, label);
             }
             Fault::NodeClock { node, shift_ms } => {
-                let way = if *shift_ms < 0 { "back" } else { "ahead" };
-                let long = format!("the clock of {} jumps {} {way}", self.title(*node), span(shift_ms.unsigned_abs()));
-                self.holds.store_fault = Some("the clock jump");
-                self.begin_item(self.store_lane(), MarkKind::InstantFault, vec![long, "clock jumps".to_owned()]);
+                self.holds.store_fault = Some(StoreFault::ClockJump);
+                let label = Label::ClockJump(self.store_name(*node), *shift_ms);
+                self.begin_item(self.store_lane(), MarkKind::InstantFault, label);
             }
             Fault::Pause { .. }
             | Fault::Kill { .. }
@@ -121,8 +101,6 @@ impl TimelineReader<'_> {
     }
 
     fn begin_fault_bar(&mut self, fault: &Fault) {
-        self.faults.active_faults.push(fault.clone());
-
         // A standby's link has its primary in the place of a replica.
         let is_of_standby = link_of(fault).is_some_and(|(_, to)| to.primary().is_some());
         let lane = match fault.replica() {
@@ -131,9 +109,9 @@ impl TimelineReader<'_> {
         };
 
         match fault {
-            Fault::Kill { .. } => self.holds.store_fault = Some("the outage"),
-            Fault::Restart { .. } => self.holds.store_fault = Some("the restart"),
-            Fault::Failover { .. } => self.holds.store_fault = Some("the failover"),
+            Fault::Kill { .. } => self.holds.store_fault = Some(StoreFault::Outage),
+            Fault::Restart { .. } => self.holds.store_fault = Some(StoreFault::Restart),
+            Fault::Failover { .. } => self.holds.store_fault = Some(StoreFault::Failover),
             _ => {}
         }
 
@@ -151,20 +129,19 @@ impl TimelineReader<'_> {
                 let mut fault_bar = self.faults.bars.remove(index);
                 fault_bar.faults.push(fault.clone());
                 fault_bar.active_count += 1;
-                fault_bar.words = self.fault_words(&fault_bar.faults);
-                self.change_item(&fault_bar.bar, fault_bar.words.clone());
+                fault_bar.label = self.fault_label(&fault_bar.faults);
+                self.change_item(&fault_bar.bar, Label::Fault(fault_bar.label.clone()));
                 self.faults.bars.push(fault_bar);
             }
             None => {
-                let words = self.fault_words(std::slice::from_ref(fault));
-                let bar = self.begin_item(lane, MarkKind::Fault, words.clone());
-                self.faults.bars.push(FaultBar { bar, faults: vec![fault.clone()], active_count: 1, words });
+                let label = self.fault_label(std::slice::from_ref(fault));
+                let bar = self.begin_item(lane, MarkKind::Fault, Label::Fault(label.clone()));
+                self.faults.bars.push(FaultBar { bar, faults: vec![fault.clone()], active_count: 1, label });
             }
         }
     }
 
     fn end_fault(&mut self, fault: &Fault) {
-        self.faults.active_faults.retain(|other| other != fault);
         let Some(index) = self.faults.bars.iter().rposition(|fault_bar| fault_bar.faults.contains(fault)) else {
             return;
         };
@@ -174,93 +151,38 @@ impl TimelineReader<'_> {
             return;
         }
 
-        let FaultBar { bar, mut words, .. } = self.faults.bars.remove(index);
-        let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
-        if has_length && let Some(time) = self.duration(&bar) {
-            words.insert(0, format!("{} for {time}", words[0]));
-        }
-
-        // A store that is back has restarted, as its card says.
-        if let Fault::Kill { process: ProcessName::Store(store) } = fault {
-            let [before, now] = ["crashes", "restarts"].map(|verb| format!("{} {verb}", self.title(*store)));
-            words = words.iter().map(|text| text.replacen(&before, &now, 1)).collect();
-        }
-
-        self.end(&bar, words);
+        let FaultBar { bar, label, .. } = self.faults.bars.remove(index);
+        self.end(&bar, Label::Fault(FaultLabel { has_ended: true, ms: self.length_ms(&bar), ..label }));
     }
 
-    fn fault_words(&self, faults: &[Fault]) -> Vec<String> {
-        let far_end = self.far_end_names(faults);
-        let (long, short) = match &faults[0] {
-            Fault::Cut { endpoint, .. } | Fault::Hold { endpoint, .. } | Fault::Delay { endpoint, .. }
-                if endpoint.primary().is_some() =>
-            {
-                ("the standby gets no new writes".to_owned(), "standby lags")
-            }
-            Fault::Cut { .. } => (format!("cut off from {far_end}"), "cut off"),
-            Fault::Delay { ms, .. } => (format!("{} delay to {far_end}", span(*ms)), "delay"),
-            Fault::Hold { direction: Direction::Request, .. } => {
-                (format!("requests to {far_end} are stuck"), "requests stuck")
-            }
-            Fault::Hold { direction: Direction::Reply, .. } => {
-                (format!("replies from {far_end} are stuck"), "replies stuck")
-            }
-            Fault::LoseReply { .. } => (format!("its next reply from {far_end} gets lost"), "next reply lost"),
-            Fault::Clock { shift_ms, .. } => {
-                let side = if *shift_ms < 0 { "behind" } else { "ahead" };
-                (format!("its clock is {} {side}", span(shift_ms.unsigned_abs())), "wrong clock")
-            }
-            Fault::Failover { node } => (format!("{} fails over", self.title(*node)), "failover"),
-            Fault::Pause { process: ProcessName::Store(store) } => {
-                (format!("{} is frozen", self.title(*store)), "frozen")
-            }
-            Fault::Restart { process: ProcessName::Store(store) } => {
-                (format!("{} restarts", self.title(*store)), "restart")
-            }
-            Fault::Kill { process: ProcessName::Store(store) } => {
-                let crash = format!("{} crashes", self.title(*store));
-                if self.faults.trial == Some(Trial::StoreEmptied) {
-                    return vec![format!("{crash}, and loses all its keys"), crash];
-                }
-                if let Endpoint::Redis(node) = store
-                    && let Some(holder) = self.holds.holder_on(*node)
-                {
-                    return vec![format!("{crash}, and forgets {holder}’s key"), crash];
-                }
-                return vec![crash];
-            }
-            other => (other.to_string(), "fault"),
-        };
-
-        vec![long, short.to_owned()]
-    }
-
-    /// Names the stores or the bank at the far ends of some links.
-    fn far_end_names(&self, faults: &[Fault]) -> String {
-        let mut ends: Vec<Endpoint> = faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
+    fn fault_label(&self, faults: &[Fault]) -> FaultLabel {
+        let mut targets: Vec<Endpoint> = faults.iter().filter_map(target_of).collect();
         // A replica is also cut off from the stores that it does not use.
         let is_used = |end: &Endpoint| *end == Endpoint::Bank || self.config.stores.contains(end);
-        if ends.iter().any(is_used) {
-            ends.retain(is_used);
+        if targets.iter().any(is_used) {
+            targets.retain(is_used);
         }
-        ends.sort();
+        targets.sort();
 
-        let (nodes, others): (Vec<Endpoint>, Vec<Endpoint>) =
-            ends.into_iter().partition(|end| matches!(end, Endpoint::Redis(_)) && self.config.stores.len() > 1);
-        let numbers: Vec<String> = nodes.iter().map(|node| self.title(*node).replace("node ", "")).collect();
-        let nodes = match nodes.as_slice() {
-            [] => None,
-            [only] => Some(self.title(*only)),
-            all if all.len() == self.config.stores.len() => Some("all nodes".to_owned()),
-            _ => Some(format!("nodes {}", join_names(&numbers))),
+        let loss = match targets.first() {
+            _ if self.faults.trial == Some(Trial::StoreEmptied) => Some(DataLoss::AllKeys),
+            Some(Endpoint::Redis(node)) => self.holds.holder_on(*node).map(|name| DataLoss::KeyOf(name.to_owned())),
+            _ => None,
         };
-        join_names(&nodes.into_iter().chain(others.into_iter().map(|end| self.title(end))).collect::<Vec<_>>())
+        FaultLabel {
+            fault: faults[0].clone(),
+            targets: targets.into_iter().map(|target| self.store_name(target)).collect(),
+            store_count: self.config.stores.len(),
+            loss,
+            has_ended: false,
+            ms: None,
+        }
     }
 
-    fn title(&self, endpoint: Endpoint) -> String {
+    fn store_name(&self, endpoint: Endpoint) -> StoreName {
         match (endpoint, self.config.store) {
-            (Endpoint::Redis(node), StoreKind::Nodes(_)) | (Endpoint::Redis(node @ 2..), _) => format!("node {node}"),
-            _ => endpoint_title(endpoint).to_owned(),
+            (Endpoint::Redis(node), StoreKind::Nodes(_)) | (Endpoint::Redis(node @ 2..), _) => StoreName::Node(node),
+            _ => StoreName::Other(endpoint),
         }
     }
 
@@ -269,12 +191,12 @@ impl TimelineReader<'_> {
     }
 
     fn begin_pause(&mut self, replica: &str) {
-        if self.faults.has_fault(replica) {
+        if self.faults.is_paused(replica) || self.faults.down_bars.contains_key(replica) {
             return;
         }
 
         let place = self.place_in_job(replica);
-        let bar = self.begin_in_replica_lane(replica, MarkKind::Pause, pause_words(None, place));
+        let bar = self.begin_in_replica_lane(replica, MarkKind::Pause, Label::Pause(place, None));
         self.faults.pauses.insert(replica.to_owned(), (bar, place));
     }
 
@@ -283,11 +205,10 @@ impl TimelineReader<'_> {
 
         // The replica's card names the same time.
         let ms = self.clock.story_ms(bar.since_ms, self.now_ms);
-        let duration = if ms >= MIN_LABELLED_MS { Some(rounded_span(ms)) } else { None };
-        self.end(&bar, pause_words(duration, place));
+        self.end(&bar, Label::Pause(place, Some(ms).filter(|ms| *ms >= MIN_LABELLED_MS)));
     }
 
-    fn stop_replica(&mut self, replica: &str, kind: MarkKind, labels: Vec<String>) {
+    fn stop_replica(&mut self, replica: &str, kind: MarkKind, remark: Remark) {
         if self.faults.down_bars.contains_key(replica) {
             return;
         }
@@ -299,20 +220,20 @@ impl TimelineReader<'_> {
             self.end_jobs(replica, None);
         }
 
-        self.begin_in_replica_lane(replica, kind, labels);
-        let bar = self.begin_in_replica_lane(replica, MarkKind::Down, words(["down"]));
+        self.remark(replica, kind, remark);
+        let bar = self.begin_in_replica_lane(replica, MarkKind::Down, Label::Down(None));
         self.faults.down_bars.insert(replica.to_owned(), bar);
     }
 
     fn change_process(&mut self, replica: &str, state: ProcessState) {
         match state {
             ProcessState::Started if !self.timeline.replicas.iter().any(|name| name == replica) => {
-                self.begin_in_replica_lane(replica, MarkKind::Note, words(["joins"]));
+                self.remark(replica, MarkKind::Note, Remark::Joins);
             }
             ProcessState::Started => {
                 if let Some(bar) = self.faults.down_bars.remove(replica) {
-                    self.end(&bar, self.duration(&bar).map(|time| format!("down for {time}")).into_iter().collect());
-                    self.begin_in_replica_lane(replica, MarkKind::Note, words(["is up again", "up"]));
+                    self.end(&bar, Label::Down(self.length_ms(&bar)));
+                    self.remark(replica, MarkKind::Note, Remark::UpAgain);
                 }
             }
             ProcessState::Stopped => self.begin_pause(replica),
@@ -322,32 +243,22 @@ impl TimelineReader<'_> {
             }
             ProcessState::Gone => {
                 self.end_jobs(replica, None);
-                self.stop_replica(replica, MarkKind::Note, words(["shuts down", "exits"]));
+                self.stop_replica(replica, MarkKind::Note, Remark::Exits);
             }
         }
     }
 
     fn begin_step(&mut self, action: &Action) {
-        let external_command = |to: Endpoint| {
-            vec![format!("somebody else sends a command to {}", self.title(to)), "outside command".to_owned()]
-        };
+        let external_command = |to: Endpoint| Label::OutsideCommand(self.store_name(to));
         match action {
             Action::Drain(drain) => {
                 for name in &drain.replica {
-                    self.begin_in_replica_lane(
-                        name,
-                        MarkKind::InstantFault,
-                        words(["a deployment asks it to leave", "asked to leave"]),
-                    );
+                    self.remark(name, MarkKind::InstantFault, Remark::AskedToLeave);
                 }
             }
             Action::Cancel(labels) => {
                 for name in labels {
-                    self.begin_in_replica_lane(
-                        name,
-                        MarkKind::InstantFault,
-                        words(["its job is cancelled", "cancelled"]),
-                    );
+                    self.remark(name, MarkKind::InstantFault, Remark::Cancelled);
                 }
             }
             Action::Sql(_) => {
@@ -357,11 +268,7 @@ impl TimelineReader<'_> {
                 _ = self.begin_item(self.store_lane(), MarkKind::InstantFault, external_command(*node))
             }
             Action::Node(NodeAction::ScriptFlush(_)) => {
-                self.begin_item(
-                    self.store_lane(),
-                    MarkKind::InstantFault,
-                    words(["the cached Lua scripts are gone", "scripts gone"]),
-                );
+                self.begin_item(self.store_lane(), MarkKind::InstantFault, Label::Remark(Remark::ScriptsLost));
             }
             _ => {}
         }
@@ -369,40 +276,36 @@ impl TimelineReader<'_> {
 
     /// The faults that only an application's run has.
     fn handle_note(&mut self, note: &Note) {
-        let (replica, labels) = match note {
+        let (replica, label) = match note {
             Note::Trial { trial } => return self.faults.trial = Some(*trial),
-            Note::Strike { strike: Strike::Flush, .. } => (None, words(["Redis loses all its keys", "keys lost"])),
+            Note::Strike { strike: Strike::Flush, .. } => (None, Label::Remark(Remark::KeysLost)),
             Note::Strike { replica, .. } => match self.faults.trial {
-                Some(Trial::ConnectionReset) => (replica.as_ref(), words(["connections are reset", "reset"])),
-                Some(Trial::LongJob) => (None, words(["the next job runs long", "long job"])),
+                Some(Trial::ConnectionReset) => (replica.as_ref(), Label::Remark(Remark::ConnectionsReset)),
+                Some(Trial::LongJob) => (None, Label::Remark(Remark::LongJob)),
                 _ => return,
             },
-            Note::TimerLate { replica, late_ms, .. } => {
-                let time = rounded_span(late_ms.unsigned_abs());
-                (Some(replica), vec![format!("its timer is {time} late"), format!("{time} late")])
-            }
+            Note::TimerLate { replica, late_ms, .. } => (Some(replica), Label::TimerLate(late_ms.unsigned_abs())),
             Note::BankFailed { attempt, error: BankErrorTiming::BeforePaying } => {
-                (Some(&attempt.replica), words(["the bank fails, and doesn’t pay", "bank fails"]))
+                (Some(&attempt.replica), Label::Remark(Remark::BankFailsBeforePaying))
             }
             Note::BankFailed { attempt, error: BankErrorTiming::AfterPaying } => {
-                (Some(&attempt.replica), words(["gets an error, although the bank has paid", "gets an error"]))
+                (Some(&attempt.replica), Label::Remark(Remark::BankFailsAfterPaying))
             }
             _ => return,
         };
 
         let lane = replica.map_or(Lane::Top, |name| self.lane(name));
-        self.begin_item(lane, MarkKind::InstantFault, labels);
+        self.begin_item(lane, MarkKind::InstantFault, label);
     }
 }
 
-fn pause_words(duration: Option<String>, place: Option<&str>) -> Vec<String> {
-    // Each wording goes in front of the shorter ones.
-    let mut words = vec!["paused".to_owned()];
-    if let Some(time) = duration {
-        words.insert(0, format!("paused for {time}"));
+/// The store that a fault strikes, or the far end of its link.
+fn target_of(fault: &Fault) -> Option<Endpoint> {
+    match fault {
+        Fault::Pause { process: ProcessName::Store(store) }
+        | Fault::Kill { process: ProcessName::Store(store) }
+        | Fault::Restart { process: ProcessName::Store(store) }
+        | Fault::Failover { node: store } => Some(*store),
+        _ => Some(link_of(fault)?.1),
     }
-    if let Some(place) = place {
-        words.insert(0, format!("{}, {place}", words[0]));
-    }
-    words
 }

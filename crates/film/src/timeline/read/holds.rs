@@ -10,12 +10,13 @@ use domain::ids::AttemptId;
 use domain::machine::LockState;
 use domain::strategy::LockAt;
 
-use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
+use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader};
 use crate::order::MAX_LAG_US;
 use crate::short_text::{rounded_ms, whole_seconds_ms};
 use crate::store::{StoreChange, StoreReader, claim_state};
+use crate::timeline::label::{HoldEnd, HoldLabel, Label, LockForm, Remark, StoreFault};
 use crate::timeline::{Lane, MarkKind};
-use crate::{ClaimState, Frame, LockHolder, NodeSnapshot, StoreKind, WorkloadKind, span};
+use crate::{ClaimState, Frame, LockHolder, NodeSnapshot, StoreKind, WorkloadKind};
 
 /// The end of a lease has moved if two readings differ by more than this.
 const LEASE_END_TOLERANCE_MS: u64 = 100;
@@ -35,8 +36,10 @@ pub(super) struct HoldTracker {
     last_release_ms: BTreeMap<String, i64>,
     /// The replicas whose release has no answer yet.
     unanswered_releases: BTreeSet<String>,
-    /// The fault that has hit the store since the latest hold began, worded to follow "lost in …".
-    pub store_fault: Option<&'static str>,
+    /// The fault that has hit the store since the latest hold began.
+    pub store_fault: Option<StoreFault>,
+    /// Whether the lab has seen anybody hold the lock.
+    pub has_been_taken: bool,
     /// Whether the latest hold has ended by its expiry.
     pub has_expired: bool,
     /// After how long Postgres ends an idle session that has a lock.
@@ -45,29 +48,18 @@ pub(super) struct HoldTracker {
 
 struct OpenHold {
     bar: ItemHandle,
-    /// `None` if the lab cannot tell whose token the store has.
-    holder: Option<String>,
     /// The attempt that the store last named as its owner.
     attempt: Option<AttemptId>,
     until_ms: Option<i64>,
-    /// The length of the lease. `None` if it has none, or began before the timeline.
-    lease_ms: Option<u64>,
-    fencing_token: Option<u64>,
-    renewals: usize,
-    is_released: bool,
-    /// The length that is left of the lease, if somebody has shortened it.
-    shortened_lease_ms: Option<u64>,
-    /// The most nodes that have had the holder's key.
-    max_votes: usize,
-    claim: Option<ClaimState>,
+    label: HoldLabel,
 }
 
 impl OpenHold {
     /// Takes note of the lease's real end.
     fn note_lease_end(&mut self, end_ms: i64) {
         let ms = end_ms.saturating_sub(self.bar.since_ms).max(0).unsigned_abs();
-        let is_cut = self.lease_ms.is_some_and(|lease_ms| ms.saturating_add(MIN_LABELLED_MS) < lease_ms);
-        self.shortened_lease_ms = is_cut.then(|| whole_seconds_ms(ms));
+        let is_cut = self.label.lease_ms.is_some_and(|lease_ms| ms.saturating_add(MIN_LABELLED_MS) < lease_ms);
+        self.label.shortened_lease_ms = is_cut.then(|| whole_seconds_ms(ms));
     }
 }
 
@@ -77,14 +69,14 @@ impl HoldTracker {
     }
 
     pub fn is_held_by_other_than(&self, replica: &str) -> bool {
-        self.open_holds.values().any(|hold| hold.holder.as_deref() != Some(replica))
+        self.open_holds.values().any(|hold| hold.label.holder.as_deref() != Some(replica))
     }
 
     /// Whether the holder has sent its release.
     fn is_released(&self, lock: &str) -> bool {
         self.open_holds
             .get(lock)
-            .and_then(|hold| hold.holder.as_ref())
+            .and_then(|hold| hold.label.holder.as_ref())
             .is_some_and(|name| self.last_release_ms.contains_key(name))
     }
 
@@ -112,7 +104,7 @@ impl TimelineReader<'_> {
             }
             Kind::Key { .. } => self.read_key(event),
             Kind::Granted { attempt, lock, epoch, .. } if store == StoreKind::Hidden => {
-                self.end_hold(lock, Some((MarkKind::Loss, vec![format!("passes to {}", attempt.replica)])));
+                self.end_hold(lock, Some(HoldEnd::PassesTo(attempt.replica.clone())));
                 self.begin_hold(lock, Some(&attempt.replica), None, *epoch, None);
             }
             Kind::Granted { attempt, lock, epoch: Some(token), .. } if self.config.is_fenced() => {
@@ -134,12 +126,12 @@ impl TimelineReader<'_> {
                 let is_first = self.holds.last_release_ms.insert(replica.to_owned(), self.now_ms).is_none();
                 self.holds.unanswered_releases.insert(replica.to_owned());
                 let is_own =
-                    self.holds.open_holds.get(lock).is_some_and(|hold| hold.holder.as_deref() == Some(replica));
+                    self.holds.open_holds.get(lock).is_some_and(|hold| hold.label.holder.as_deref() == Some(replica));
                 if let Some(id) = attempt.as_ref().filter(|_| is_own && is_first) {
                     self.name_release_without_job(id);
                 }
                 if is_own && store == StoreKind::Hidden {
-                    self.end_hold(lock, Some((MarkKind::Release, words(["released"]))));
+                    self.end_hold(lock, Some(HoldEnd::Released));
                 }
             }
             _ => {}
@@ -164,8 +156,8 @@ impl TimelineReader<'_> {
             }
             // The row stays as it is. Only the next replica that reads it acts on the silence.
             if let Some(owner) = previous_holder.filter(|_| has_expired && self.holds.open_holds.contains_key(lock)) {
-                let labels = vec![format!("{} has been silent too long", owner.replica), "times out".to_owned()];
-                self.backdated(expiry_ms, |reader| _ = reader.begin_item(Lane::Lock, MarkKind::Expiry, labels));
+                let label = Label::HoldEnd(HoldEnd::OwnerSilent(owner.replica));
+                self.backdated(expiry_ms, |reader| _ = reader.begin_item(Lane::Lock, MarkKind::Expiry, label));
             }
             return;
         }
@@ -173,7 +165,7 @@ impl TimelineReader<'_> {
             |holder: Option<&LockHolder>| holder.map(|holder| (holder.replica.clone(), holder.token.clone()));
         let is_held = store.state() == LockState::Held;
         if has_expired {
-            self.backdated(expiry_ms, |reader| reader.end_hold(lock, Some((MarkKind::Expiry, words(["expires"])))));
+            self.backdated(expiry_ms, |reader| reader.end_hold(lock, Some(HoldEnd::Expired)));
         } else if !is_held || identity(previous_holder.as_ref()) != identity(store.holder()) {
             self.end_unexpired_hold(lock, store.holder());
         }
@@ -188,8 +180,8 @@ impl TimelineReader<'_> {
     /// A Redis key does not contain its fencing token, and until the holder has published it, the lab reads the last one.
     fn add_fencing_token(&mut self, lock: &str, replica: &str, token: u64) {
         let Some(hold) = self.holds.open_holds.get_mut(lock) else { return };
-        if hold.fencing_token != Some(token) && hold.holder.as_deref() == Some(replica) {
-            hold.fencing_token = Some(token);
+        if hold.label.fencing_token != Some(token) && hold.label.holder.as_deref() == Some(replica) {
+            hold.label.fencing_token = Some(token);
             self.update_hold_label(lock);
         }
     }
@@ -204,19 +196,15 @@ impl TimelineReader<'_> {
         let is_shorter = until_ms.is_some() && until_ms < hold.until_ms;
         hold.until_ms = until_ms;
         until_ms.into_iter().for_each(|end_ms| hold.note_lease_end(end_ms));
-        let holder = hold.holder.clone().unwrap_or_default();
+        let holder = hold.label.holder.clone().unwrap_or_default();
         self.update_hold_label(lock);
         // A user's library renews in the background, and tells nobody.
         if has_grown && (self.config.workload == WorkloadKind::Calls || self.setup.strategy.own().is_some()) {
             self.mark_renewal(&holder);
         } else if has_grown && let Some(name) = self.foreign_renewer(lock) {
-            self.begin_item(
-                Lane::Lock,
-                MarkKind::InstantFault,
-                vec![format!("extended by {name}’s renewal"), format!("extended by {name}")],
-            );
+            self.begin_item(Lane::Lock, MarkKind::InstantFault, Label::ExtendedBy(name.to_owned()));
         } else if is_shorter && self.config.keeps_lock {
-            self.begin_item(Lane::Lock, MarkKind::Note, words(["released, but kept for its minimum time", "kept"]));
+            self.begin_item(Lane::Lock, MarkKind::Note, Label::Remark(Remark::KeptForMinimum));
         }
     }
 
@@ -227,7 +215,7 @@ impl TimelineReader<'_> {
         if !grows_only_by_renewal || self.holds.store_fault.is_some() || self.is_of_other_tick(hold) {
             return None;
         }
-        self.requests.only_renewer(hold.bar.since_ms).filter(|name| Some(*name) != hold.holder.as_deref())
+        self.requests.only_renewer(hold.bar.since_ms).filter(|name| Some(*name) != hold.label.holder.as_deref())
     }
 
     /// Ends a hold that has not expired. `next` has the lock now.
@@ -236,49 +224,47 @@ impl TimelineReader<'_> {
         if self.is_of_other_tick(hold) {
             return self.end_hold(lock, None);
         }
-        let (kind, labels) = self.hold_end_mark(hold, next);
-        let holder = hold.holder.as_deref().unwrap_or_default();
+        let end = self.why_ended(hold, next);
+        let holder = hold.label.holder.as_deref().unwrap_or_default();
         // The lab may read the store much later, but a release and the end of a session free a lock at once.
-        let end_ms = match kind {
-            MarkKind::Release if self.holds.unanswered_releases.contains(holder) => None,
-            MarkKind::Release => self.holds.last_release_ms.get(holder).copied(),
+        let end_ms = match end {
+            HoldEnd::Released if self.holds.unanswered_releases.contains(holder) => None,
+            HoldEnd::Released => self.holds.last_release_ms.get(holder).copied(),
             _ => self.faults.visible_exit_ms(holder).filter(|_| self.is_session_lock()),
         };
-        self.backdated(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some((kind, labels))));
+        self.backdated(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some(end)));
     }
 
     /// A timeline of some ticks lacks the commands of the others, so it cannot tell why their holds change or end.
     fn is_of_other_tick(&self, hold: &OpenHold) -> bool {
         let belongs_to_a_tick = self.config.workload == WorkloadKind::Jobs && self.lock_at() != LockAt::LeaseObject;
-        belongs_to_a_tick && hold.attempt.as_ref().is_some_and(|id| !self.attempts.follows(id))
+        let is_followed = |id| self.model.attempts.get(id).is_some_and(|attempt| attempt.due_us.is_some());
+        belongs_to_a_tick && hold.attempt.as_ref().is_some_and(|id| !is_followed(id))
     }
 
-    fn hold_end_mark(&self, hold: &OpenHold, next: Option<&LockHolder>) -> (MarkKind, Vec<String>) {
+    /// No store says why a lock is gone, so this goes by what has just happened to it.
+    fn why_ended(&self, hold: &OpenHold, next: Option<&LockHolder>) -> HoldEnd {
         let releases = &self.holds.last_release_ms;
-        let holder = hold.holder.as_deref().unwrap_or_default();
+        let holder = hold.label.holder.as_deref().unwrap_or_default();
         let is_recent = |ms: i64| self.now_ms.abs_diff(ms) <= MAX_LAG_US / 1000;
-        let believes_it_holds =
-            |name: &str| self.config.workload == WorkloadKind::Calls || self.attempts.has_grant(name);
+        let has_grant =
+            |name: &str| self.model.unfinished_attempt(name).is_some_and(|attempt| attempt.granted.is_some());
         let other_releaser = releases.iter().find(|(name, ms)| {
             *name != holder
                 && (is_recent(**ms) || self.holds.unanswered_releases.contains(*name))
-                && believes_it_holds(name)
+                && (self.config.workload == WorkloadKind::Calls || has_grant(name.as_str()))
         });
-        let labels = match (self.holds.store_fault, other_releaser, next) {
-            _ if releases.get(holder).is_some_and(|ms| is_recent(*ms)) => {
-                return (MarkKind::Release, words(["released"]));
-            }
-            (Some(store_fault), ..) if matches!(self.config.store, StoreKind::Nodes(_)) => {
-                vec![format!("majority lost in {store_fault}"), "majority lost".to_owned()]
-            }
-            (Some(store_fault), ..) => vec![format!("lost in {store_fault}"), "lost".to_owned()],
-            _ if releases.contains_key(holder) => return (MarkKind::Release, words(["released"])),
-            _ if self.is_session_lock() => words(["ends with its session", "session ends"]),
-            (_, Some((name, _)), _) => vec![format!("freed by {name}’s release"), format!("freed by {name}")],
-            (_, _, Some(next)) => vec![format!("overwritten by {}", next.replica), "overwritten".to_owned()],
-            _ => words(["gone without a release", "gone"]),
-        };
-        (MarkKind::Loss, labels)
+
+        match (self.holds.store_fault, other_releaser, next) {
+            _ if releases.get(holder).is_some_and(|ms| is_recent(*ms)) => HoldEnd::Released,
+            (Some(fault), ..) if matches!(self.config.store, StoreKind::Nodes(_)) => HoldEnd::MajorityLost(fault),
+            (Some(fault), ..) => HoldEnd::Lost(fault),
+            _ if releases.contains_key(holder) => HoldEnd::Released,
+            _ if self.is_session_lock() => HoldEnd::SessionEnded,
+            (_, Some((name, _)), _) => HoldEnd::FreedBy(name.clone()),
+            (_, _, Some(next)) => HoldEnd::OverwrittenBy(next.replica.clone()),
+            _ => HoldEnd::Gone,
+        }
     }
 
     fn read_key(&mut self, event: &Event) {
@@ -287,9 +273,9 @@ impl TimelineReader<'_> {
         frame.store.nodes.resize(usize::from(nodes), NodeSnapshot::default());
         self.holds.quorum_reader.apply(frame, event, self.clock);
         let Some((lock, hold)) = self.holds.open_holds.iter_mut().next() else { return };
-        let votes = frame.store.votes(hold.holder.as_deref().unwrap_or_default());
-        if votes > hold.max_votes {
-            hold.max_votes = votes;
+        let votes = Some((frame.store.votes(hold.label.holder.as_deref().unwrap_or_default()), nodes));
+        if votes > hold.label.votes {
+            hold.label.votes = votes;
             let lock = lock.clone();
             self.update_hold_label(&lock);
         }
@@ -297,16 +283,16 @@ impl TimelineReader<'_> {
 
     fn read_claim(&mut self, lock: &str, state: ClaimState, owner: Option<AttemptId>) {
         let owner = owner.map(|owner| owner.replica);
-        let open_claim = self.holds.open_holds.get(lock).map(|hold| (hold.holder.clone(), hold.claim));
+        let open_claim = self.holds.open_holds.get(lock).map(|hold| (hold.label.holder.clone(), hold.label.claim));
         match (state, open_claim) {
             (_, Some((holder, claim)))
                 if claim == Some(state) && (holder == owner || state == ClaimState::Doubtful) => {}
             (ClaimState::Sending, Some((holder, _))) if holder == owner => {
-                self.holds.open_holds.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
+                self.holds.open_holds.entry(lock.to_owned()).and_modify(|hold| hold.label.claim = Some(state));
                 self.update_hold_label(lock);
             }
             (ClaimState::Claimed | ClaimState::Sending, _) => {
-                self.end_hold(lock, Some((MarkKind::Loss, words(["taken over"]))));
+                self.end_hold(lock, Some(HoldEnd::TakenOver));
                 self.begin_hold(lock, owner.as_deref(), None, None, Some(state));
             }
             (ClaimState::Doubtful, open_claim) => {
@@ -319,18 +305,13 @@ impl TimelineReader<'_> {
             }
             (_, None) => {}
             (ClaimState::Due, _) if !self.holds.is_released(lock) => self.end_unexpired_hold(lock, None),
-            (ClaimState::Due, _) => self.end_hold(lock, Some((MarkKind::Release, words(["given back"])))),
+            (ClaimState::Due, _) => self.end_hold(lock, Some(HoldEnd::GivenBack)),
             (ClaimState::Done | ClaimState::Failed, _) => {
                 // It was “sending” only for a moment, so that word must not name the whole bar.
-                self.holds.open_holds.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
+                self.holds.open_holds.entry(lock.to_owned()).and_modify(|hold| hold.label.claim = Some(state));
                 self.update_hold_label(lock);
                 self.end_hold(lock, None);
-                let name = state.name();
-                self.begin_item(
-                    Lane::Lock,
-                    MarkKind::Note,
-                    vec![format!("the row stays “{name}”"), format!("“{name}”")],
-                );
+                self.begin_item(Lane::Lock, MarkKind::Note, Label::RowStays(state));
             }
         }
     }
@@ -349,23 +330,24 @@ impl TimelineReader<'_> {
         let planned_if_close =
             |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= (planned / 5).min(LATE_READING_MS));
         let kind = if claim == Some(ClaimState::Doubtful) { MarkKind::Doubt } else { MarkKind::Hold };
-        let fencing_token = holder.and_then(|name| self.attempts.fencing_token(name)).or(fencing_token);
-        let hold = OpenHold {
-            bar: self.begin_item(Lane::Lock, kind, Vec::new()),
+        let fencing_token = holder.and_then(|name| self.model.unfinished_attempt(name)?.epoch()).or(fencing_token);
+        let votes = self.holds.quorum_frame.store.votes(holder.unwrap_or_default());
+        let label = HoldLabel {
             holder: holder.map(str::to_owned),
-            attempt: None,
-            until_ms,
-            lease_ms: measured_ms.map(|ms| planned_if_close(ms).unwrap_or(rounded_ms(ms))),
-            fencing_token: fencing_token.filter(|_| self.config.is_fenced()),
-            renewals: 0,
-            is_released: false,
-            shortened_lease_ms: None,
-            max_votes: self.holds.quorum_frame.store.votes(holder.unwrap_or_default()),
             claim,
+            votes: if let StoreKind::Nodes(nodes) = self.config.store { Some((votes, nodes)) } else { None },
+            lease_ms: measured_ms.map(|ms| planned_if_close(ms).unwrap_or(rounded_ms(ms))),
+            fencing_token: if self.config.is_fenced() { fencing_token } else { None },
+            ..HoldLabel::default()
         };
-        let labels = self.hold_words(&hold);
+
+        let hold =
+            OpenHold { bar: self.begin_item(Lane::Lock, kind, Label::Unchanged), attempt: None, until_ms, label };
+        let label = self.hold_label(&hold);
         let mark = self.last_mark();
-        (mark.words, mark.until_ms, mark.holder) = (labels, until_ms, hold.holder.clone());
+        (mark.label, mark.until_ms, mark.holder) = (label, until_ms, hold.label.holder.clone());
+
+        self.holds.has_been_taken = true;
         self.holds.open_holds.insert(lock.to_owned(), hold);
         self.holds.store_fault = None;
         if let Some(holder) = holder {
@@ -375,17 +357,24 @@ impl TimelineReader<'_> {
     }
 
     /// Unless its holder has released it, that replica's job is without the lock from here on.
-    fn end_hold(&mut self, lock: &str, ending: Option<(MarkKind, Vec<String>)>) {
+    fn end_hold(&mut self, lock: &str, end: Option<HoldEnd>) {
         let Some(mut hold) = self.holds.open_holds.remove(lock) else { return };
-        hold.is_released = matches!(ending, Some((MarkKind::Release, _)));
-        if matches!(ending, Some((MarkKind::Expiry, _))) {
+        let kind = match end {
+            Some(HoldEnd::Released | HoldEnd::GivenBack) => MarkKind::Release,
+            Some(HoldEnd::Expired) => MarkKind::Expiry,
+            _ => MarkKind::Loss,
+        };
+
+        hold.label.is_released = kind == MarkKind::Release;
+        if kind == MarkKind::Expiry {
             hold.note_lease_end(self.now_ms);
         }
-        self.end(&hold.bar, self.hold_words(&hold));
-        let Some((kind, labels)) = ending else { return };
-        let point = self.begin_item(Lane::Lock, kind, labels);
+        self.end(&hold.bar, self.hold_label(&hold));
+
+        let Some(end) = end else { return };
+        let point = self.begin_item(Lane::Lock, kind, Label::HoldEnd(end));
         self.last_mark().time_ms = point.since_ms.max(hold.bar.since_ms);
-        if let Some(holder) = hold.holder.filter(|_| kind != MarkKind::Release) {
+        if let Some(holder) = hold.label.holder.filter(|_| kind != MarkKind::Release) {
             self.note_lock_lost(&holder, lock);
         }
     }
@@ -399,19 +388,19 @@ impl TimelineReader<'_> {
     }
 
     fn mark_renewal(&mut self, replica: &str) {
-        let own = self.holds.open_holds.iter_mut().find(|(_, hold)| hold.holder.as_deref() == Some(replica));
+        let own = self.holds.open_holds.iter_mut().find(|(_, hold)| hold.label.holder.as_deref() == Some(replica));
         let Some((lock, hold)) = own else { return };
-        hold.renewals += 1;
+        hold.label.renewals += 1;
         let lock = lock.clone();
-        self.begin_item(Lane::Lock, MarkKind::Renewal, words(["renewed"]));
+        self.begin_item(Lane::Lock, MarkKind::Renewal, Label::Remark(Remark::Renewed));
         self.last_mark().holder = Some(replica.to_owned());
         self.update_hold_label(&lock);
     }
 
     fn update_hold_label(&mut self, lock: &str) {
         if let Some(hold) = self.holds.open_holds.get(lock) {
-            let (bar, labels, until_ms) = (hold.bar.clone(), self.hold_words(hold), hold.until_ms);
-            self.change_item(&bar, labels);
+            let (bar, label, until_ms) = (hold.bar.clone(), self.hold_label(hold), hold.until_ms);
+            self.change_item(&bar, label);
             self.last_mark().until_ms = until_ms;
         }
     }
@@ -425,53 +414,22 @@ impl TimelineReader<'_> {
         self.setup.info(&self.setup.strategy).map_or(LockAt::Hidden, |info| info.lock_at)
     }
 
-    fn hold_words(&self, hold: &OpenHold) -> Vec<String> {
-        let holder = hold.holder.as_deref().unwrap_or("somebody");
-        let noun = match self.lock_at() {
-            _ if hold.claim == Some(ClaimState::Doubtful) => {
-                return words(["“doubtful”: waits for a person", "“doubtful”"]);
-            }
-            LockAt::Hidden => return vec![format!("{holder} is told that it has the lock"), holder.to_owned()],
-            LockAt::SlotRow => "claim",
-            LockAt::RowLock => "row lock",
-            LockAt::Advisory => "advisory lock",
-            LockAt::JobRow | LockAt::Queue => "queue entry",
-            LockAt::Keys { nodes: 1, .. } => "key",
-            LockAt::Keys { .. } => "keys",
-            LockAt::LocksRow | LockAt::LeaseObject | LockAt::EtcdQueue => "lease",
-            LockAt::ZooKeeperQueue | LockAt::Nowhere => "lock",
+    fn hold_label(&self, hold: &OpenHold) -> Label {
+        let form = match self.lock_at() {
+            LockAt::Hidden => LockForm::Hidden,
+            LockAt::SlotRow => LockForm::Claim,
+            LockAt::RowLock => LockForm::RowLock,
+            LockAt::Advisory => LockForm::Advisory,
+            LockAt::JobRow | LockAt::Queue => LockForm::QueueEntry,
+            LockAt::Keys { nodes: 1, .. } => LockForm::Key,
+            LockAt::Keys { .. } => LockForm::Keys,
+            LockAt::LocksRow | LockAt::LeaseObject | LockAt::EtcdQueue => LockForm::Lease,
+            LockAt::ZooKeeperQueue | LockAt::Nowhere => LockForm::Lock,
         };
-        let name = format!("{holder}’s {noun}");
-        let mut parts = vec![match (self.config.store, hold.claim) {
-            (StoreKind::Nodes(nodes), _) if hold.max_votes > 0 => {
-                format!("{name}, set on {} of {nodes} nodes", hold.max_votes)
-            }
-            (_, Some(ClaimState::Sending)) => format!("{name}: “sending”"),
-            _ => name.clone(),
-        }];
+
         let ends_by_itself = self.config.has_lease && !matches!(self.lock_at(), LockAt::Keys { .. });
-        let limit = if hold.is_released && hold.renewals == 0 { "up to " } else { "" };
-        let cut = hold.shortened_lease_ms.map(|ms| format!(" cut to {}", span(ms))).unwrap_or_default();
-        parts.extend(hold.lease_ms.map(|ms| format!("{limit}{}{cut}", span(ms))));
-        if hold.until_ms.is_none() && !ends_by_itself {
-            let limit = self.holds.idle_limit_ms.map(|ms| format!("ends if idle for {}", span(ms)));
-            parts.push(limit.unwrap_or_else(|| "no expiry".to_owned()));
-        }
-        parts.extend(hold.fencing_token.map(|token| format!("fencing token {token}")));
-        parts.extend(match hold.renewals {
-            0 => None,
-            1 => Some("renewed once".to_owned()),
-            count => Some(format!("renewed {count} times")),
-        });
-        let mut labels: Vec<String> = (1..=parts.len()).rev().map(|count| parts[..count].join(", ")).collect();
-        // If there is room for only one of them, the fencing token matters more than the length of the lease.
-        if let Some(token) = hold.fencing_token {
-            labels.retain(|words| words.contains("token"));
-            labels.extend([format!("{name}, fencing token {token}"), format!("{holder}, fencing token {token}")]);
-        }
-        labels.extend([name, holder.to_owned()]);
-        labels.dedup();
-        labels
+        let has_no_expiry = hold.until_ms.is_none() && !ends_by_itself;
+        Label::Hold(HoldLabel { form, has_no_expiry, idle_limit_ms: self.holds.idle_limit_ms, ..hold.label.clone() })
     }
 }
 

@@ -4,8 +4,9 @@
 use domain::ids::AttemptId;
 use domain::judge::Job;
 
-use super::{ItemHandle, TimelineReader, words};
+use super::{ItemHandle, TimelineReader};
 use crate::WorkloadKind;
+use crate::timeline::label::{Label, Remark};
 use crate::timeline::{Lane, MarkKind};
 
 #[derive(Default)]
@@ -44,7 +45,11 @@ impl JobTracker {
 impl TimelineReader<'_> {
     pub(super) fn begin_job(&mut self, replica: &str, attempt: Option<&AttemptId>, lock: &str, is_retry: bool) {
         let kind = if is_retry { MarkKind::Retry } else { MarkKind::Job };
-        let bar = self.begin_in_replica_lane(replica, kind, self.job_words(is_retry, None));
+        let bar = self.begin_in_replica_lane(
+            replica,
+            kind,
+            Label::Job { workload: self.config.workload, is_retry, ms: None },
+        );
         let (replica, lock) = (replica.to_owned(), lock.to_owned());
         let has_lost = self.jobs.lost_locks.contains(&(replica.clone(), lock.clone()));
         self.jobs.running.push(RunningJob { replica, attempt: attempt.cloned(), lock, bar, unlocked_bar: None });
@@ -59,38 +64,24 @@ impl TimelineReader<'_> {
         let should_end =
             |job: &mut RunningJob| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
         for job in self.jobs.running.extract_if(.., should_end).collect::<Vec<_>>() {
-            job.unlocked_bar.iter().for_each(|bar| self.end(bar, Vec::new()));
-            self.end(&job.bar, self.job_words(job.bar.kind == MarkKind::Retry, self.duration(&job.bar)));
+            job.unlocked_bar.iter().for_each(|bar| self.end(bar, Label::Unchanged));
+            let (is_retry, ms) = (job.bar.kind == MarkKind::Retry, self.length_ms(&job.bar));
+            self.end(&job.bar, Label::Job { workload: self.config.workload, is_retry, ms });
         }
         self.update_overlap_bar();
-    }
-
-    fn job_words(&self, is_retry: bool, duration: Option<String>) -> Vec<String> {
-        let [long, verb, short] = match self.config.workload {
-            WorkloadKind::Calls => ["holds the lock", "holds", "holds"],
-            // Aegis cannot tell whether an application retries, or whether its timer was late.
-            WorkloadKind::Application if is_retry => ["runs the tick again", "runs again,", "rerun"],
-            _ if is_retry => ["retries the job", "retry,", "retry"],
-            _ => ["runs the job", "runs", "job"],
-        };
-        match duration {
-            Some(time) => vec![format!("{long} for {time}"), format!("{verb} {time}"), short.to_owned()],
-            None => words([long, short]),
-        }
     }
 
     /// Begins, changes or ends the bar that shows several jobs running at once. A lock test has no such bar, because
     /// two callers may both believe that they hold the lock without any promise being broken.
     fn update_overlap_bar(&mut self) {
         let count = if self.config.workload == WorkloadKind::Calls { 0 } else { self.jobs.running.len() };
-        let labels = || vec![if count == 2 { "two jobs at once".to_owned() } else { format!("{count} jobs at once") }];
         match self.jobs.overlap.take() {
             None if count > 1 => {
-                self.jobs.overlap = Some((self.begin_item(Lane::Top, MarkKind::Overlap, labels()), count))
+                self.jobs.overlap = Some((self.begin_item(Lane::Top, MarkKind::Overlap, Label::Overlap(count)), count))
             }
-            Some((bar, _)) if count < 2 => self.end(&bar, Vec::new()),
+            Some((bar, _)) if count < 2 => self.end(&bar, Label::Unchanged),
             Some((bar, max_count)) if count > max_count => {
-                self.change_item(&bar, labels());
+                self.change_item(&bar, Label::Overlap(count));
                 self.jobs.overlap = Some((bar, count));
             }
             unchanged => self.jobs.overlap = unchanged,
@@ -119,7 +110,7 @@ impl TimelineReader<'_> {
             if job.replica != replica {
                 self.mark_unlocked(index);
             } else if let Some(bar) = job.unlocked_bar.take() {
-                self.end(&bar, Vec::new());
+                self.end(&bar, Label::Unchanged);
             }
         }
     }
@@ -132,10 +123,11 @@ impl TimelineReader<'_> {
     fn mark_unlocked(&mut self, index: usize) {
         let job = &self.jobs.running[index];
         if job.unlocked_bar.is_none() {
-            let labels = if self.faults.is_paused(&job.replica) { Vec::new() } else { words(["without the lock"]) };
+            let is_paused = self.faults.is_paused(&job.replica);
+            let label = if is_paused { Label::Unchanged } else { Label::Remark(Remark::WithoutLock) };
             let lane = job.bar.lane.clone();
             let since_ms = job.bar.since_ms.max(self.now_ms);
-            let mut bar = self.begin_item(lane, MarkKind::Unlocked, labels);
+            let mut bar = self.begin_item(lane, MarkKind::Unlocked, label);
             bar.since_ms = since_ms;
             self.last_mark().time_ms = since_ms;
             self.jobs.running[index].unlocked_bar = Some(bar);
@@ -148,7 +140,7 @@ impl TimelineReader<'_> {
             if job.replica == replica
                 && let Some(bar) = job.unlocked_bar.take()
             {
-                self.end(&bar, Vec::new());
+                self.end(&bar, Label::Unchanged);
                 self.mark_unlocked(index);
             }
         }

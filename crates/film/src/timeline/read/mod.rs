@@ -9,8 +9,7 @@
 //! | `requests` | the payments, renewals and releases that get stuck |
 //! | `calls` | the calls to a user's lock |
 //!
-//! An item is a point or a bar. Its `words` or `labels` are alternative texts, the longest first, of which the drawing
-//! takes one that fits. The lead-in is the earlier events whose effects still show when the timeline begins.
+//! An item is a point or a bar. The lead-in is the earlier events whose effects still show when the timeline begins.
 
 mod attempts;
 mod calls;
@@ -23,14 +22,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use domain::action::Action;
 use domain::event::{Event, Kind, Source};
+use domain::log_model::RunModel;
 use domain::outcome::TickResult;
-use domain::setup::Setup;
+use domain::setup::{Setup, SetupChange};
 
+use super::label::{Label, Remark};
 use super::{ItemEdge, Lane, Mark, MarkKind, Timeline};
 use crate::excerpt::LogExcerpt;
 use crate::order::in_order;
 use crate::short_text::whole_seconds_ms;
-use crate::{Frame, StageClock, StageConfig, StoreKind, WorkloadKind, lock_title, span, time_of_day};
+use crate::{Frame, StageClock, StageConfig, StoreKind, WorkloadKind};
 
 /// Shorter times are mostly noise, so no label names them.
 const MIN_LABELLED_MS: u64 = 1000;
@@ -40,6 +41,7 @@ struct TimelineReader<'a> {
     clock: &'a StageClock,
     setup: Setup,
     config: StageConfig,
+    model: RunModel,
     /// The event that is being read, the frame that shows it, and its time.
     seq: u64,
     frame: usize,
@@ -125,9 +127,15 @@ fn frame_index_per_event(events: &[(u64, &Event)], frames: &[Frame]) -> Vec<usiz
     frame_indices
 }
 
-/// Makes the words of a mark.
-fn words<const N: usize>(all: [&str; N]) -> Vec<String> {
-    all.map(str::to_owned).into()
+/// The lab stops the timers by itself when nobody looks, which is no new set-up to a learner.
+fn change_label(change: &SetupChange) -> Label {
+    let is_only_timers = *change == SetupChange { cron: change.cron, ..SetupChange::default() };
+    match (&change.strategy, change.cron) {
+        (Some(name), _) => Label::NewLock(name.clone()),
+        (None, Some(false)) if is_only_timers => Label::Remark(Remark::TimersStop),
+        (None, Some(true)) if is_only_timers => Label::Remark(Remark::TimersStart),
+        _ => Label::Remark(Remark::NewSetup),
+    }
 }
 
 impl<'a> TimelineReader<'a> {
@@ -152,6 +160,7 @@ impl<'a> TimelineReader<'a> {
             clock,
             setup: excerpt.first_setup.clone(),
             config,
+            model: RunModel::default(),
             seq: 0,
             frame: 0,
             now_ms: clock.origin_ms,
@@ -169,6 +178,8 @@ impl<'a> TimelineReader<'a> {
     fn apply(&mut self, time_ms: i64, event: &Event) {
         self.seq = event.seq;
         self.now_ms = time_ms;
+        self.model.apply(event);
+
         self.handle_fault_event(event);
         self.handle_hold_event(event);
         self.handle_request_event(event);
@@ -184,8 +195,7 @@ impl<'a> TimelineReader<'a> {
                 self.setup.clone_from(setup);
                 self.config = StageConfig::of_job(setup, &self.config.schedule, self.config.workload);
                 if self.attempts.has_tick() {
-                    let lock = change.strategy.as_ref().map(|name| format!("new lock: {}", lock_title(name)));
-                    self.begin_item(Lane::Top, MarkKind::Note, lock.into_iter().chain(words(["new set-up"])).collect());
+                    self.begin_item(Lane::Top, MarkKind::Note, change_label(change));
                 }
             }
             Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
@@ -199,11 +209,8 @@ impl<'a> TimelineReader<'a> {
     }
 
     fn set_clock(&mut self, time_ms: i64) {
-        let direction = if time_ms < self.timeline.reading_ms(self.now_ms) { "back" } else { "ahead" };
-        let time = &time_of_day(time_ms)[..8];
-        let time = time.strip_suffix(":00").unwrap_or(time);
-        let labels = vec![format!("clock set {direction} to {time}"), format!("{direction} to {time}")];
-        self.begin_item(Lane::Top, MarkKind::ClockSet, labels);
+        let is_back = time_ms < self.timeline.reading_ms(self.now_ms);
+        self.begin_item(Lane::Top, MarkKind::ClockSet, Label::ClockSet { time_ms, is_back });
         self.last_mark().until_ms = Some(time_ms);
     }
 
@@ -247,36 +254,40 @@ impl<'a> TimelineReader<'a> {
     }
 
     /// Adds a point, or begins a bar.
-    fn begin_item(&mut self, lane: Lane, kind: MarkKind, words: Vec<String>) -> ItemHandle {
+    fn begin_item(&mut self, lane: Lane, kind: MarkKind, label: Label) -> ItemHandle {
         let handle = ItemHandle { item: self.item_count, lane, kind, since_ms: self.now_ms };
         self.item_count += 1;
-        self.push_mark(&handle, ItemEdge::Begins, words);
+        self.push_mark(&handle, ItemEdge::Begins, label);
         handle
     }
 
-    fn begin_in_replica_lane(&mut self, replica: &str, kind: MarkKind, words: Vec<String>) -> ItemHandle {
+    fn begin_in_replica_lane(&mut self, replica: &str, kind: MarkKind, label: Label) -> ItemHandle {
         let lane = self.lane(replica);
-        self.begin_item(lane, kind, words)
+        self.begin_item(lane, kind, label)
     }
 
-    fn change_item(&mut self, handle: &ItemHandle, words: Vec<String>) {
-        self.push_mark(handle, ItemEdge::Changes, words);
+    fn remark(&mut self, replica: &str, kind: MarkKind, remark: Remark) {
+        self.begin_in_replica_lane(replica, kind, Label::Remark(remark));
     }
 
-    fn end(&mut self, handle: &ItemHandle, words: Vec<String>) {
-        self.push_mark(handle, ItemEdge::Ends, words);
+    fn change_item(&mut self, handle: &ItemHandle, label: Label) {
+        self.push_mark(handle, ItemEdge::Changes, label);
+    }
+
+    fn end(&mut self, handle: &ItemHandle, label: Label) {
+        self.push_mark(handle, ItemEdge::Ends, label);
     }
 
     /// How long a bar has lasted, if that is worth naming. Tenths of a second would differ from run to run.
-    fn duration(&self, handle: &ItemHandle) -> Option<String> {
+    fn length_ms(&self, handle: &ItemHandle) -> Option<u64> {
         let ms = self.clock.story_ms(handle.since_ms, self.now_ms);
         if ms < MIN_LABELLED_MS {
             return None;
         }
-        Some(span(whole_seconds_ms(ms)))
+        Some(whole_seconds_ms(ms))
     }
 
-    fn push_mark(&mut self, handle: &ItemHandle, edge: ItemEdge, words: Vec<String>) {
+    fn push_mark(&mut self, handle: &ItemHandle, edge: ItemEdge, label: Label) {
         self.timeline.marks.push(Mark {
             seq: self.seq,
             frame: self.frame,
@@ -285,10 +296,8 @@ impl<'a> TimelineReader<'a> {
             edge,
             lane: handle.lane.clone(),
             kind: handle.kind,
-            words,
-            until_ms: None,
-            holder: None,
-            is_earlier: false,
+            label,
+            ..Mark::default()
         });
     }
 

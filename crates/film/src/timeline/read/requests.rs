@@ -10,11 +10,12 @@ use super::TimelineReader;
 use crate::WorkloadKind;
 use crate::in_flight::blocks;
 use crate::timeline::MarkKind;
+use crate::timeline::label::{Label, Request};
 
 #[derive(Default)]
 pub(super) struct RequestTracker {
     /// The attempt and the kind of each request that has a mark. A replica that tries again gets no second mark.
-    marked_as_stuck: BTreeSet<(AttemptId, &'static str)>,
+    marked_as_stuck: BTreeSet<(AttemptId, Request)>,
     /// When each replica's latest renewal was answered. `None` while it is on its way.
     renewal_answered_ms: BTreeMap<String, Option<i64>>,
 }
@@ -31,18 +32,18 @@ impl RequestTracker {
 impl TimelineReader<'_> {
     pub(super) fn handle_request_event(&mut self, event: &Event) {
         let Some(id) = event.kind.attempt().filter(|_| self.config.workload == WorkloadKind::Jobs) else { return };
-        let is_blocked = |to: &Endpoint| blocks(&self.faults.active_faults, &id.replica, *to, Direction::Request);
+        let is_blocked = |to: &Endpoint| blocks(&self.model.active_faults, &id.replica, *to, Direction::Request);
         // A quorum lock can do without some of its nodes.
         let is_cut_off = |to: &Endpoint| is_blocked(to) && self.config.stores.iter().all(is_blocked);
         let stuck_request = match &event.kind {
-            Kind::EffectSent { within: None, .. } => is_blocked(&Endpoint::Bank).then_some("payment"),
+            Kind::EffectSent { within: None, .. } => is_blocked(&Endpoint::Bank).then_some(Request::Payment),
             Kind::Sent { command, .. } if command.name == CommandName::Release => {
-                is_cut_off(&command.to).then_some("release")
+                is_cut_off(&command.to).then_some(Request::Release)
             }
             Kind::Sent { command, .. } if command.name == CommandName::Renew => {
                 self.requests.renewal_answered_ms.insert(id.replica.clone(), None);
                 // A skip can put a renewal off until its lease has ended. It is then not the reason for that.
-                (is_cut_off(&command.to) && !self.jobs.is_without_lock(id)).then_some("renewal")
+                (is_cut_off(&command.to) && !self.jobs.is_without_lock(id)).then_some(Request::Renewal)
             }
             Kind::Answered { name, .. } if *name == CommandName::Renew => {
                 self.requests.renewal_answered_ms.insert(id.replica.clone(), Some(self.now_ms));
@@ -53,8 +54,7 @@ impl TimelineReader<'_> {
         if let Some(request) = stuck_request
             && self.requests.marked_as_stuck.insert((id.clone(), request))
         {
-            let labels = vec![format!("its {request} gets stuck"), format!("{request} stuck")];
-            self.begin_in_replica_lane(&id.replica, MarkKind::Note, labels);
+            self.begin_in_replica_lane(&id.replica, MarkKind::Note, Label::Stuck(request));
         }
     }
 }
