@@ -52,7 +52,7 @@ async fn waiting_passes_night_6_but_fails_night_1_without_the_done_mark() {
     let first = [("settings.lease_ms", "3600000"), ("settings.wait_ms", "0"), ("settings.done_mark", "false")];
     let graded = grade(&lab, &EXERCISE, lock(&first).as_bytes()).await;
     assert_eq!(failed_nights(&graded), [2, 6], "{}", findings(&graded));
-    assert!(graded.nights()[1].finding.contains("The lease is 60 min"));
+    assert!(graded.nights()[1].finding.contains("The lease is 1 h"));
     assert_eq!(Film::of(&graded.nights()[1].log).unwrap().config.store, film::StoreKind::LeaseKey);
 
     let graded = grade(&lab, &EXERCISE, EXERCISE.model.replace("done_mark = true\n", "").as_bytes()).await;
@@ -88,12 +88,12 @@ async fn nights_with_unfinished_scripts_say_what_redis_has() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
 
-    let graded = grade(&lab, &EXERCISE, lock(&[("acquire", "return 0")]).as_bytes()).await;
+    let graded = grade(&lab, &EXERCISE, lock(&[("scripts.acquire", "return 0")]).as_bytes()).await;
     let story = Film::of(&graded.nights()[0].log).unwrap().timeline.list(None).join("\n");
     assert!(story.contains("its acquire says no") && !story.contains("the lock is taken"), "{story}");
 
     let without_expiry = "return redis.call('SETNX', KEYS[1], ARGV[1])";
-    let changes = [("acquire", without_expiry), ("renew", "return 1")];
+    let changes = [("scripts.acquire", without_expiry), ("scripts.renew", "return 1")];
     let graded = grade(&lab, &EXERCISE, lock(&changes).as_bytes()).await;
     let text = findings(&graded);
     assert!(text.contains("A’s key never expires") && !text.contains("by renewing it"), "{text}");
@@ -117,7 +117,7 @@ async fn two_of_the_eighteen_settings_pass_and_each_failed_night_names_its_setti
             for result in &graded.nights()[..6] {
                 let cause = match result.night.number() {
                     1 | 3 | 5 if wait_ms > 0 && !has_mark => Some("again. The done mark is off"),
-                    2 if lease_ms == 3_600_000 => Some("never paid. The lease is 60 min"),
+                    2 if lease_ms == 3_600_000 => Some("never paid. The lease is 1 h"),
                     2 if wait_ms == 600_000 => Some("a minute. A replica waits for up to 10 min"),
                     6 if wait_ms == 0 => Some("never paid. The wait for the lock is off"),
                     _ => None,
@@ -219,13 +219,13 @@ async fn each_wrong_script_fails_the_expected_nights_and_is_blamed() {
         "local got = redis.call('SETNX', KEYS[1], ARGV[1]) redis.call('PEXPIRE', KEYS[1], ARGV[2]) return got";
     let acquire_with = |right, wrong| acquire::EXERCISE.model.replace(right, wrong);
     let cases: [(_, _, &[u8], _); 14] = [
-        ("acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
-        ("acquire", &acquire_with("'NX', ", ""), &[1, 2, 3, 5, 6], "overwrite"),
-        ("acquire", &acquire_with("ARGV[1]", "'taken'"), &[3, 6], "did not store the caller’s token"),
-        ("acquire", &acquire_with("ARGV[2]", "45000"), &[2, 3], "but the lease is 5 min"),
-        ("acquire", loser_extends, &[2], "let B change the expiry of A’s key"),
-        ("acquire", "return 0", &[1, 2, 3, 4, 5, 6], "the lock was free"),
-        ("acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[4, 5], "never expires"),
+        ("scripts.acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
+        ("scripts.acquire", &acquire_with("'NX', ", ""), &[1, 2, 3, 5, 6], "overwrite"),
+        ("scripts.acquire", &acquire_with("ARGV[1]", "'taken'"), &[3, 6], "did not store the caller’s token"),
+        ("scripts.acquire", &acquire_with("ARGV[2]", "45000"), &[2, 3], "but the lease is 5 min"),
+        ("scripts.acquire", loser_extends, &[2], "let B change the expiry of A’s key"),
+        ("scripts.acquire", "return 0", &[1, 2, 3, 4, 5, 6], "the lock was free"),
+        ("scripts.acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[4, 5], "never expires"),
         ("renew", "return redis.call('GET', KEYS[1]) == ARGV[1] and 1 or 0", &[3], "but the lease is 5 min"),
         ("renew", &never_expires, &[2], "never expires"),
         ("renew", "return 0", &[3], "the lock was its own"),

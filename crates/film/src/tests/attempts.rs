@@ -271,7 +271,7 @@ fn a_payment_without_an_answer_is_told_with_its_key_its_missing_mark_and_its_fai
 #[test]
 fn skipped_time_is_told_to_the_second() {
     let mut log = under("redis-set-nx");
-    assert_says(log.holds(10, "A.1.1", 1).step(20, json!({ "elapse": { "ms": 100_000 } })), "by 1 min 40 s.");
+    assert_says(log.holds(10, "A.1.1", 1).step(20, json!({ "elapse": { "ms": 100_000 } })), "by 100 s.");
 }
 
 #[test]
