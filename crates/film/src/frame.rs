@@ -91,6 +91,8 @@ pub enum FrameChange {
     Cancelled,
     /// The run skips this many milliseconds.
     TimeSkips(u64),
+    /// The machine has slept for so many milliseconds.
+    Slept(u64),
     /// Nothing moves but the clock and the lease.
     TimePasses,
     Expired,

@@ -101,7 +101,7 @@ fn importance(change: FrameChange) -> u8 {
         FrameChange::Replied(MessageVerb::Auxiliary(_), _) => 2,
         FrameChange::Replied(..) | FrameChange::WorkDone | FrameChange::Checked => 4,
         FrameChange::Ends | FrameChange::Sent(_) | FrameChange::Due => 1,
-        FrameChange::TimeSkips(_) | FrameChange::TimePasses | FrameChange::StoreChanged => 0,
+        FrameChange::TimeSkips(_) | FrameChange::Slept(_) | FrameChange::TimePasses | FrameChange::StoreChanged => 0,
         _ => 3,
     }
 }

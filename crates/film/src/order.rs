@@ -44,7 +44,12 @@ fn move_readings_before_replies(timed: &mut [(u64, &Event)]) {
             let recent = timed[..index].iter().rev().take_while(|(before_us, _)| at_us - before_us <= MAX_LAG_US);
             // What the store says after a skip of time was not true before it.
             let recent = recent.take_while(|(_, event)| {
-                !matches!(event.kind, Kind::StepBegan { action: Action::Elapse { .. }, .. } | Kind::TimeRepeated { .. })
+                !matches!(
+                    event.kind,
+                    Kind::StepBegan { action: Action::Elapse { .. }, .. }
+                        | Kind::TimeRepeated { .. }
+                        | Kind::Slept { .. }
+                )
             });
             let grant = confirmed_grants.get(&event.seq).copied();
             let answer = grant.or_else(|| reply_for_reading(event, recent.map(|(_, event)| *event)));

@@ -66,7 +66,7 @@ async fn the_picture_has_calls_waits_crashes_and_payments() {
     };
 
     let release = picture("release", " == ARGV[1] then", " then print('mine?', 1)").await;
-    assert_eq!(release[1].action, "1 min pass, and the key expires");
+    assert_eq!(release[1].action, "1 min passes, and the key expires");
     assert_eq!(release[2].store.records[0].owner.as_deref(), Some("B"));
     assert_eq!(release[3].arguments[1], ("token".to_owned(), "7f3a9c21 (A’s)".to_owned()));
     assert_eq!(release[3].calls, ["GET lock:settle → 'e05d44b8'", "print → mine? 1", "DEL lock:settle → 1"]);

@@ -40,7 +40,10 @@ impl StepVerb {
 pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
     let (kind, action) = match action {
         Action::Session(fields) => return session_step(fields, settings),
-        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => (StepKind::Time, format!("{} pass", film::span(*ms))),
+        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => {
+            let verb = if matches!(ms, 1000 | 60_000 | 3_600_000) { "passes" } else { "pass" };
+            (StepKind::Time, format!("{} {verb}", film::span(*ms)))
+        }
         Action::Sql(sql) => (StepKind::Request, trace::note(sql).unwrap_or(sql).to_owned()),
         Action::Redis { command, .. } if command.starts_with("DEL") => {
             (StepKind::Request, "releases the lock".to_owned())

@@ -185,6 +185,7 @@ impl FilmBuilder {
             Kind::Sent { attempt: None, .. } if self.next_call.is_some() => {
                 self.next_call.take().iter().for_each(|call| self.begin_call(call));
             }
+            Kind::Slept { ms, .. } => self.begin_frame(FrameChange::Slept(*ms), None, None),
             Kind::Ended { .. } => self.film.is_over = true,
             Kind::Set { .. } if !self.current.ticks.is_empty() => {
                 self.begin_frame(FrameChange::SetupChanged, None, None)
@@ -429,7 +430,7 @@ fn is_lease_over(frame: &Frame) -> bool {
 fn expire_with_skips(frames: &mut [Frame]) {
     for index in 1..frames.len() {
         let skip = &frames[index - 1];
-        if matches!(skip.change, FrameChange::TimeSkips(_))
+        if matches!(skip.change, FrameChange::TimeSkips(_) | FrameChange::Slept(_))
             && is_lease_over(skip)
             && frames[index].change == FrameChange::Expired
         {

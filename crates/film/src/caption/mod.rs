@@ -117,6 +117,9 @@ impl CaptionContext<'_> {
             FrameChange::Drains => format!("A deployment asks {replica_names} to finish up and leave."),
             FrameChange::Exited => format!("{name} has shut down."),
             FrameChange::Cancelled => format!("The job on {replica_names} is cancelled."),
+            FrameChange::Slept(ms) => {
+                format!("This machine has slept for {}, and the clock went on.", rounded_span(ms))
+            }
             FrameChange::TimeSkips(ms) => format!("The clock moves on by {}.", rounded_span(ms)),
             FrameChange::Restarted => format!("{name} is started again, and remembers nothing."),
             FrameChange::TimePasses if !self.replica.is_alive() => {

@@ -326,6 +326,17 @@ fn a_busy_machine_changes_no_words_of_a_script() {
 }
 
 #[test]
+fn a_lease_runs_out_while_the_machine_sleeps() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).json(110, "runner", "slept", json!({ "ms": 660_000, "skipped_ms": 660_000 }));
+    log.store_reports(120, LockState::Expired, None);
+
+    assert!(as_text(&log).contains("00:01:00.1: this machine sleeps for 11 min."), "{}", as_text(&log));
+    assert_eq!(times(&log, MarkKind::Expiry), ["00:01:03.0"]);
+    assert_says(&log, "This machine has slept for 11 min");
+}
+
+#[test]
 fn timers_that_stop_are_no_new_set_up() {
     let story = |change: serde_json::Value| {
         let mut log = under("none");

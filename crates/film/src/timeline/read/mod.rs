@@ -201,6 +201,11 @@ impl<'a> TimelineReader<'a> {
             Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
                 self.set_clock(*time_ms)
             }
+            Kind::Slept { ms, skipped_ms } => {
+                let began_ms = self.now_ms.saturating_sub_unsigned(*skipped_ms);
+                self.backdated(began_ms, |reader| _ = reader.begin_item(Lane::Top, MarkKind::Note, Label::Slept(*ms)));
+                self.timeline.end_ms = self.now_ms;
+            }
             Kind::StepBegan { action: Action::Elapse { .. }, .. } | Kind::TimeRepeated { .. } => {
                 self.timeline.end_ms = self.now_ms;
             }

@@ -65,7 +65,7 @@ mod tests {
     fn the_job_keeps_the_learners_times_and_its_test_scales_them_down() {
         for (lease_s, wait_s, in_test_s, readme_says) in [
             (300, 30, 3, "lease of 5 min and your wait of 30 s"),
-            (60, 0, 0, "lease of 60 s and your wait of 0"),
+            (60, 0, 0, "lease of 1 min and your wait of 0"),
             (60, 600, 30, "your wait of 10 min"),
         ] {
             let times = format!("lease_ms = {}\nwait_ms = {}", lease_s * 1000, wait_s * 1000);
