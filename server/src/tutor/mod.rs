@@ -12,6 +12,7 @@
 //! | [`learner_test`] | the test that the learner builds |
 //! | `job` | the learner's own job, on the last page |
 //! | [`times`] | plays the user's own lock times |
+//! | `shared_runs` | the runs that learners share: those of the lock times and of the finale |
 //! | `tasks` | checks activities, and stores proofs |
 //! | `own_scenario` | runs scenarios that the learner wrote |
 //! | `tradeoffs` | the table at the end of step 8 |
@@ -31,6 +32,7 @@ pub mod puzzle;
 mod run_queue;
 mod scenes;
 pub mod service;
+mod shared_runs;
 mod tasks;
 pub mod times;
 mod tradeoffs;

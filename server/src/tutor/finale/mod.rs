@@ -3,8 +3,6 @@
 
 mod nights;
 
-use std::sync::Arc;
-
 use app::lesson::finale::compose::{self, FinaleProgress, NightRuns};
 use app::lesson::finale::data::{FinaleMainPage, NightPage, NightStatus};
 use app::lesson::pages::short_route;
@@ -14,7 +12,7 @@ use course::lesson::scripts::TICK_MS;
 use domain::incident::Incident;
 use film::Film;
 
-use self::nights::{Nights, RunOrigin};
+use self::nights::{Nights, NightsPage, RunOrigin};
 use super::{Tutor, TutorError};
 use crate::control::Control;
 use crate::control::lesson::ProofRow;
@@ -24,7 +22,7 @@ const PROGRESS_KEY: &str = "lesson/fix/bench";
 #[derive(Clone)]
 pub struct Finale {
     tutor: Tutor,
-    nights: Arc<Nights>,
+    nights: Nights,
 }
 
 /// What a learner can do on the finale's page.
@@ -41,7 +39,7 @@ pub enum FinaleRequest {
     NextGoal,
     Hint,
     ShowMe,
-    /// Repeats the nights that were inconclusive.
+    /// Repeats the nights that were inconclusive, or else all.
     RunAgain,
 }
 
@@ -53,14 +51,14 @@ impl From<InvalidSwitches> for TutorError {
 
 impl Finale {
     pub fn new(tutor: Tutor) -> Finale {
-        Finale { nights: Arc::new(Nights::new(tutor.clone())), tutor }
+        Finale { nights: Nights::new(tutor.clone()), tutor }
     }
 
     /// The learner's page. The finale counts as soon as that page has six good nights with the lock on.
     pub async fn page(&self, learner: &str) -> Result<FinaleMainPage, TutorError> {
         let mut progress = self.load_or_create_progress(learner).await?;
-        self.nights.request_runs(learner, progress.switches).await?;
-        let runs = self.nights.runs(progress.switches);
+        self.nights.request_runs(learner, NightsPage::Main, progress.switches).await?;
+        let runs = self.nights.runs(learner, progress.switches);
         if Goal::ExactlyOnce.is_reached(&runs.review()) {
             self.store_proofs(learner, &runs).await?;
         }
@@ -74,15 +72,15 @@ impl Finale {
             ..compose::main_page(
                 progress,
                 &runs,
-                &self.nights.runs(progress.previous_switches).review(),
+                &self.nights.runs(learner, progress.previous_switches).review(),
                 lesson_progress.steps(),
             )
         })
     }
 
     pub async fn night(&self, learner: &str, switches: Switches, night: Incident) -> Result<NightPage, TutorError> {
-        self.nights.request_runs(learner, switches).await?;
-        let runs = self.nights.runs(switches);
+        self.nights.request_runs(learner, NightsPage::Night, switches).await?;
+        let runs = self.nights.runs(learner, switches);
         let film = match runs.nights.get(&night) {
             Some(NightStatus::Measured { run, .. }) => {
                 Film::of(self.tutor.0.archive.log(run).await?.after(0).iter().map(|event| &**event))
@@ -117,9 +115,9 @@ impl Finale {
             }
             FinaleRequest::NextGoal => {
                 // A server that was restarted since the page was shown has to load the nights first.
-                self.nights.request_runs(learner, old_switches).await?;
+                self.nights.request_runs(learner, NightsPage::Main, old_switches).await?;
                 if let Some(goal) = progress.goal.next()
-                    && progress.goal.is_reached(&self.nights.runs(old_switches).review())
+                    && progress.goal.is_reached(&self.nights.runs(learner, old_switches).review())
                 {
                     progress = FinaleProgress {
                         goal,
@@ -136,11 +134,11 @@ impl Finale {
                 old_switches.first_off().map_or(Ok(old_switches), |switch| old_switches.with(switch))?
             }
             FinaleRequest::Hint => {
-                progress.hint_count += usize::from(self.nights.runs(old_switches).review().is_complete());
+                progress.hint_count += usize::from(self.nights.runs(learner, old_switches).review().is_complete());
                 old_switches
             }
             FinaleRequest::RunAgain => {
-                self.nights.forget_inconclusive(old_switches);
+                progress.is_reused &= self.nights.run_again(learner, old_switches).await? == RunOrigin::Reused;
                 old_switches
             }
         };
@@ -174,7 +172,7 @@ impl Finale {
     async fn new_progress(&self, learner: &str, switches: Switches) -> Result<FinaleProgress, TutorError> {
         Ok(FinaleProgress {
             switches,
-            is_reused: self.nights.request_runs(learner, switches).await? == RunOrigin::Reused,
+            is_reused: self.nights.request_runs(learner, NightsPage::Main, switches).await? == RunOrigin::Reused,
             ..FinaleProgress::default()
         })
     }

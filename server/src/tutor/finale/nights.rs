@@ -1,10 +1,7 @@
 //! Runs the finale's nights, each only once for all learners. The runs are stored without an owner, so nobody can
-//! delete them, and a restarted server finds them again for as long as their script is the same.
+//! delete them, and a restarted server finds the latest again for as long as their script is the same.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Instant;
 
 use app::lesson::finale::compose::NightRuns;
 use app::lesson::finale::data::NightStatus;
@@ -14,28 +11,23 @@ use domain::incident::Incident;
 use domain::matrix::Coverage;
 use engine::run::export::judged;
 use engine::run::runner::script_hash;
-use parking_lot::Mutex;
-use testers::matrix::trial::{CellError, MatrixTrial};
+use testers::matrix::trial::MatrixTrial;
+use tokio_util::sync::CancellationToken;
 
 use crate::control::Control;
 use crate::control::archive::RunArchiveError;
-use crate::fair_queue::FairQueue;
-use crate::live::starts_at_once;
-use crate::tutor::Tutor;
+use crate::live::{OpenError, starts_at_once};
+use crate::tutor::shared_runs::{SharedOutcome, SharedRuns, Tab};
+use crate::tutor::{Tutor, TutorError};
+
+const UNDECIDED_MESSAGE: &str = "it ended before the tick was decided";
 
 type NightKey = (Switches, Incident);
 
+#[derive(Clone)]
 pub(super) struct Nights {
     tutor: Tutor,
-    states: Mutex<BTreeMap<NightKey, NightState>>,
-    permits: FairQueue,
-}
-
-enum NightState {
-    /// Contains the time at which each learner last asked for the night. In a learner's turn their latest goes first, so
-    /// that nobody waits for the settings that they have only clicked through.
-    Waiting(BTreeMap<String, Instant>),
-    Begun(NightStatus),
+    shared: SharedRuns<NightKey, NightStatus>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,66 +36,69 @@ pub(super) enum RunOrigin {
     Reused,
 }
 
-#[derive(Debug, thiserror::Error)]
-enum NightError {
-    #[error("{0}")]
-    Disturbed(String),
-    #[error("it ended before the tick was decided")]
-    Undecided,
-    #[error(transparent)]
-    Run(#[from] CellError),
-    #[error(transparent)]
-    Archive(#[from] RunArchiveError),
+/// The page that waits for the nights.
+#[derive(Clone, Copy)]
+pub(super) enum NightsPage {
+    /// Nobody waits for the settings that a learner has only clicked through here.
+    Main,
+    Night,
 }
 
 impl Nights {
     pub(super) fn new(tutor: Tutor) -> Nights {
-        // The other nights wait here and not among the starts, so that they stay behind clicks and can be reordered.
-        let permits = FairQueue::new(starts_at_once() - 1);
-        Nights { tutor, states: Mutex::default(), permits }
+        // The other nights wait here and not among the starts, so that they stay behind clicks and can be cancelled.
+        Nights { shared: SharedRuns::new(tutor.clone(), starts_at_once() - 1), tutor }
     }
 
     /// Starts those nights of a setting that are neither stored nor under way.
     pub(super) async fn request_runs(
-        self: &Arc<Self>,
+        &self,
         learner: &str,
+        page: NightsPage,
         switches: Switches,
-    ) -> Result<RunOrigin, RunArchiveError> {
-        let mut stored_statuses = Vec::new();
-        for key in NIGHTS.map(|night| (switches, night)) {
-            let is_known = self.states.lock().contains_key(&key);
-            stored_statuses.push((key, if is_known { None } else { self.load_stored_status(key).await? }));
-        }
-        let now = Instant::now();
-        let mut states = self.states.lock();
-        let mut new_count = 0;
-        for (key, stored) in stored_statuses {
-            let state =
-                states.entry(key).or_insert(stored.map_or(NightState::Waiting(BTreeMap::new()), NightState::Begun));
-            let NightState::Waiting(requested_at) = state else { continue };
-            if requested_at.is_empty() {
-                new_count += 1;
-            }
-            if requested_at.insert(learner.to_owned(), now).is_none() {
-                self.tutor.0.tasks.spawn(self.clone().play_next(learner.to_owned()));
+    ) -> Result<RunOrigin, TutorError> {
+        for key in keys(switches) {
+            if self.shared.is_new(learner, &key)
+                && let Some(status) = self.load_stored_status(key).await?
+            {
+                self.shared.add_stored(learner, key, status);
             }
         }
-        Ok(if new_count == NIGHTS.len() { RunOrigin::New } else { RunOrigin::Reused })
+
+        self.start_new(learner, page, switches)
     }
 
-    pub(super) fn runs(&self, switches: Switches) -> NightRuns {
-        let states = self.states.lock();
-        let nights = NIGHTS.map(|night| match states.get(&(switches, night)) {
-            Some(NightState::Begun(status)) => (night, status.clone()),
-            Some(NightState::Waiting(_)) | None => (night, NightStatus::Running),
+    /// Repeats the nights that were inconclusive. If all have a result, repeats them all.
+    pub(super) async fn run_again(&self, learner: &str, switches: Switches) -> Result<RunOrigin, TutorError> {
+        self.request_runs(learner, NightsPage::Main, switches).await?;
+        if self.runs(learner, switches).review().is_complete() {
+            self.shared.forget_conclusive(&keys(switches));
+        }
+        self.shared.forget_inconclusive(learner, &keys(switches));
+
+        self.start_new(learner, NightsPage::Main, switches)
+    }
+
+    pub(super) fn runs(&self, learner: &str, switches: Switches) -> NightRuns {
+        let nights = NIGHTS.map(|night| match self.shared.outcome(learner, &(switches, night)) {
+            Some(outcome) => (night, outcome.unwrap_or_else(NightStatus::Inconclusive)),
+            None => (night, NightStatus::Running),
         });
         NightRuns { switches, nights: nights.into() }
     }
 
-    pub(super) fn forget_inconclusive(&self, switches: Switches) {
-        self.states.lock().retain(|key, state| {
-            key.0 != switches || !matches!(state, NightState::Begun(NightStatus::Inconclusive(_)))
-        });
+    fn start_new(&self, learner: &str, page: NightsPage, switches: Switches) -> Result<RunOrigin, TutorError> {
+        // The pages of different settings' nights count as different tabs, so that they do not cancel each other.
+        let id = match page {
+            NightsPage::Main => 0,
+            NightsPage::Night => 1 + Switches::all().iter().take_while(|other| **other != switches).count() as u64,
+        };
+        let tab = Tab { learner: learner.to_owned(), id: Some(id) };
+
+        let keys = keys(switches);
+        let started = self.shared.request(&tab, &keys, |index, cancel| play(self.tutor.clone(), keys[index], cancel));
+        let count = started.map_err(|error| OpenError::Full(error.to_string()))?;
+        Ok(if count == keys.len() { RunOrigin::New } else { RunOrigin::Reused })
     }
 
     async fn load_stored_status(&self, key: NightKey) -> Result<Option<NightStatus>, RunArchiveError> {
@@ -113,37 +108,21 @@ impl Nights {
         let events = self.tutor.0.archive.log(&run).await?.after(0);
         Ok(measured_status(run, &events))
     }
+}
 
-    async fn play_next(self: Arc<Self>, learner: String) {
-        let Some(_permit) = self.tutor.0.shutdown.run_until_cancelled(self.permits.take(&learner)).await else {
-            return;
-        };
-        let Some(key) = self.begin_next(&learner) else { return };
-        let status =
-            Box::pin(self.play(key)).await.unwrap_or_else(|error| NightStatus::Inconclusive(error.to_string()));
-        self.states.lock().insert(key, NightState::Begun(status));
+fn keys(switches: Switches) -> [NightKey; NIGHTS.len()] {
+    NIGHTS.map(|night| (switches, night))
+}
+
+async fn play(tutor: Tutor, key: NightKey, cancel: CancellationToken) -> SharedOutcome<NightStatus> {
+    let trial = trial(key).ok_or(UNDECIDED_MESSAGE)?;
+    let result = trial.run(&tutor.0.lab, &cancel).await.map_err(|error| error.to_string())?;
+    if matches!(result.coverage, Coverage::Inconclusive | Coverage::NotApplicable) {
+        return Err(result.why.unwrap_or_else(|| UNDECIDED_MESSAGE.to_owned()));
     }
 
-    /// `None` if the turns of others have already begun all that this learner waits for.
-    fn begin_next(&self, learner: &str) -> Option<NightKey> {
-        let mut states = self.states.lock();
-        let waiting = states.iter().filter_map(|(key, state)| match state {
-            NightState::Waiting(requested_at) => Some((Reverse(*requested_at.get(learner)?), *key)),
-            NightState::Begun(_) => None,
-        });
-        let (_, key) = waiting.min()?;
-        states.insert(key, NightState::Begun(NightStatus::Running));
-        Some(key)
-    }
-
-    async fn play(&self, key: NightKey) -> Result<NightStatus, NightError> {
-        let shared = &self.tutor.0;
-        let result = trial(key).ok_or(NightError::Undecided)?.run(&shared.lab, &shared.shutdown).await?;
-        if matches!(result.coverage, Coverage::Inconclusive | Coverage::NotApplicable) {
-            return Err(result.why.map_or(NightError::Undecided, NightError::Disturbed));
-        }
-        measured_status(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NightError::Undecided)
-    }
+    let run = tutor.0.archive.save(None, &result.events).await.map_err(|error| error.to_string())?;
+    Ok(measured_status(run, &result.events).ok_or(UNDECIDED_MESSAGE)?)
 }
 
 fn trial((switches, night): NightKey) -> Option<MatrixTrial> {
