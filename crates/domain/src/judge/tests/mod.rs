@@ -8,6 +8,7 @@ mod own;
 mod sections;
 mod since;
 mod size;
+mod sleep;
 mod ticks;
 
 use super::*;
