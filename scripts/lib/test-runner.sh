@@ -90,7 +90,7 @@ needs_linux() {
     integration:processes::* | integration:run::* | *:project::scripts::* | *:stores::arena::* | *:data::control::*) ;;
     integration:homework::hostile::* | integration:homework::your_lock::* | integration:homework::program::*) ;;
     integration:homework::killed::*) ;;
-    integration:http::shutdown::* | integration:http::lesson::* | integration:http::matrix::*) ;;
+    integration:http::shutdown::* | integration:http::sleep::* | integration:http::lesson::* | integration:http::matrix::*) ;;
     *:testers::application::* | *:testers::own::*) ;;
     *) return 1 ;;
     esac

@@ -3,7 +3,7 @@
 //!
 //! | layer, from the bottom | modules |
 //! |---|---|
-//! | basics | [`clock`], [`disk`], [`output`], [`text`], [`protocol`], [`wire`], [`migrations`] |
+//! | basics | [`clock`], [`sleep`], [`disk`], [`output`], [`text`], [`protocol`], [`wire`], [`migrations`] |
 //! | processes and stores | [`warden`], [`bank`], [`stores`], [`error`] |
 //! | replicas and their surroundings | [`adapter`], [`replica`], [`link`], [`address`], [`arena`] |
 //! | the lab of one process | [`data_dir`], [`starts`], [`lab`], [`own`] |
@@ -27,6 +27,7 @@ pub mod own;
 pub mod protocol;
 pub mod replica;
 pub mod run;
+pub mod sleep;
 pub mod starts;
 pub mod stores;
 pub mod text;

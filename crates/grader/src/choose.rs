@@ -13,6 +13,7 @@ use domain::machine::LockState;
 use domain::strategy;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, RunOutcome, run};
+use engine::sleep::SleepWatch;
 use scenario::{FileProblem, Scenario};
 use tokio::sync::Semaphore;
 
@@ -63,8 +64,11 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
         };
         async move { progress.track(&number.to_string(), story.title, result).await }
     });
+    let sleeps = SleepWatch::start();
     let results = futures_util::future::join_all(stories).await;
-    if let Some(learner) = progress.learner() {
+    if let Some(learner) = progress.learner()
+        && !sleeps.has_slept()
+    {
         last_choices.remember(learner, &choices, &results);
     }
     let passed_scenario_count = results.iter().flatten().sum();

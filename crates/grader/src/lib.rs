@@ -56,6 +56,7 @@ use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_E
 use engine::disk;
 use engine::error::LabError;
 use engine::lab::Lab;
+use engine::sleep::{SLEPT_MESSAGE, repeat_until_awake};
 pub use graded::commented;
 pub use progress::{GradingProgress, SaveRun};
 pub use replay::{play_case, run_scenario};
@@ -111,22 +112,37 @@ async fn grade_in_turn(
 ) -> Result<Graded, LabError> {
     let state = lab.extension::<GraderState>();
     let _turn = state.queues.for_language(exercise.language).wait_for_turn(&progress).await?;
+
+    // Leases run out while the machine sleeps, so a right answer could fail, and a wrong one pass.
+    let graded = repeat_until_awake(|| grade_once(&lab, exercise, &text, &progress)).await;
+    graded.unwrap_or_else(|_| Ok(Graded::LabFailed { why: SLEPT_MESSAGE.to_owned() }))
+}
+
+async fn grade_once(
+    lab: &Arc<Lab>,
+    exercise: &'static Exercise,
+    text: &str,
+    progress: &GradingProgress,
+) -> Result<Graded, LabError> {
+    let state = lab.extension::<GraderState>();
+    progress.start_over();
+
     match exercise.language {
         Language::Lua => {
             let _short_work_guard = lab.starts.short_work();
-            lua::grade(&lab, state.redis().await?, find_lua_exercise(exercise)?, &text, &progress).await
+            lua::grade(lab, state.redis().await?, find_lua_exercise(exercise)?, text, progress).await
         }
         Language::Sql => {
             let sql_exercise = find_sql_exercise(exercise)
                 .ok_or_else(|| LabError::Lab(format!("the exercise {} has no tables", exercise.slug)))?;
-            sql::grade(&lab, state.postgres(&lab).await?, sql_exercise, &text, &progress).await
+            sql::grade(lab, state.postgres(lab).await?, sql_exercise, text, progress).await
         }
-        Language::Lock => Box::pin(your_lock::grade(&lab, state.redis().await?, &text, &progress)).await,
-        Language::Toml => Ok(grade_on_blocking_thread(keep::grade, &text).await),
-        Language::Expression => Ok(redlock::grade(&lab, &text, &progress).await),
-        Language::Moves => Ok(Box::pin(break_it::grade(&lab, &text, &progress)).await),
-        Language::Choice => Ok(choose::grade(&lab, &text, &progress).await),
-        Language::Program => Ok(Box::pin(own_lock::grade(&lab, &text, &progress)).await),
+        Language::Lock => Box::pin(your_lock::grade(lab, state.redis().await?, text, progress)).await,
+        Language::Toml => Ok(grade_on_blocking_thread(keep::grade, text).await),
+        Language::Expression => Ok(redlock::grade(lab, text, progress).await),
+        Language::Moves => Ok(Box::pin(break_it::grade(lab, text, progress)).await),
+        Language::Choice => Ok(choose::grade(lab, text, progress).await),
+        Language::Program => Ok(Box::pin(own_lock::grade(lab, text, progress)).await),
     }
 }
 

@@ -40,6 +40,10 @@ impl GradingProgress {
         self.grading.lock().clone()
     }
 
+    pub(super) fn start_over(&self) {
+        *self.grading.lock() = Grading::default();
+    }
+
     pub(super) fn set_total(&self, case_count: usize) {
         self.grading.lock().total = case_count;
     }

@@ -11,6 +11,7 @@ use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::export::judged;
 use engine::run::runner::{Finished, RunOutcome, not_started, run_cancellable};
+use engine::sleep::{SLEPT_MESSAGE, repeat_until_awake};
 use futures_util::future::{BoxFuture, FutureExt};
 use scenario::{ExpectationResult, Scenario};
 use tokio_util::sync::CancellationToken;
@@ -92,10 +93,17 @@ async fn grade_test_case(
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let state = lab.extension::<GraderState>();
     let _turn = state.queues.for_language(exercise.language).wait_for_turn(&GradingProgress::default()).await?;
-    match find_sql_exercise(exercise) {
-        Some(task) => sql::grade_test_case(lab, state.postgres(lab).await?, task, answer, test_case).await,
-        None => lua::grade_test_case(lab, state.redis().await?, find_lua_exercise(exercise)?, answer, test_case).await,
-    }
+
+    let play = || async {
+        let test_case = test_case.clone();
+        match find_sql_exercise(exercise) {
+            Some(task) => sql::grade_test_case(lab, state.postgres(lab).await?, task, answer, test_case).await,
+            None => {
+                lua::grade_test_case(lab, state.redis().await?, find_lua_exercise(exercise)?, answer, test_case).await
+            }
+        }
+    };
+    repeat_until_awake(play).await.unwrap_or_else(|_| Err(LabError::Lab(SLEPT_MESSAGE.to_owned())))
 }
 
 fn to_run_outcome(

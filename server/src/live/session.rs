@@ -25,7 +25,7 @@ use engine::run::log::{Log, RunId, new_run_id};
 use engine::run::move_list::{InexactReason, ListedMove, MoveList, StartCondition};
 use engine::run::player::Player;
 use engine::run::runner::script_hash;
-use engine::run::{actions, script};
+use engine::run::{actions, lab_failure, script};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use scenario::Scenario;
@@ -360,6 +360,7 @@ impl LiveSession {
 
         let env = self.env();
         let player = &mut history.player;
+        self.close_token.run_until_cancelled(player.follow_sleep(&env)).await;
         if script_undo_count.is_none() {
             player.record_time(&env);
         }
@@ -388,10 +389,21 @@ impl LiveSession {
     pub async fn record_change(&self) {
         let Ok(mut history) = timeout(SUMMARY_TIMEOUT, self.history.lock()).await else { return };
         if !self.is_over() {
+            self.close_token.run_until_cancelled(history.player.follow_sleep(&self.env())).await;
             history.player.record_change(&self.env());
             let taken_back = self.summary.lock().taken_back.clone();
             self.publish_summary(MoveSummary::of(&history.player.move_list, taken_back));
         }
+    }
+
+    /// Whether the machine has slept, and `record_change` has yet to tell the replicas. A running action does that later.
+    pub(super) fn has_sleep_to_follow(&self) -> bool {
+        self.history.try_lock().is_ok_and(|history| history.player.has_sleep_to_follow())
+    }
+
+    /// Logs that the session's script proves nothing, if the machine has slept during it.
+    pub fn fail_if_slept(&self) {
+        lab_failure::check_sleep(&self.env());
     }
 
     fn publish_summary(&self, summary: MoveSummary) {

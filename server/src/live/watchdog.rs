@@ -1,5 +1,5 @@
 //! The background task of a live session. It pauses and closes idle sessions, starts a new log segment when the
-//! current one is full, and lets the judge decide the ticks of a lab that has gone quiet.
+//! current one is full, lets the judge decide the ticks of a lab that has gone quiet, and follows the machine's sleeps.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,15 @@ impl LastActivity {
 }
 
 pub(super) async fn supervise(live: Arc<LiveSession>) {
-    tokio::join!(keep_within_limits(&live), decide_quiet_ticks(&live));
+    tokio::join!(keep_within_limits(&live), decide_quiet_ticks(&live), follow_sleeps(&live));
+}
+
+async fn follow_sleeps(live: &LiveSession) {
+    while live.close_token.run_until_cancelled(sleep(IDLE_CHECK_INTERVAL)).await.is_some() {
+        if live.has_sleep_to_follow() {
+            live.record_change().await;
+        }
+    }
 }
 
 /// Timers keep the log moving by themselves, and a puzzle waits for the judge as part of each move.

@@ -185,6 +185,7 @@ impl RunQueue {
             } else {
                 live.play(actions.map(ListedMove::now).collect()).await;
                 live.settle().await;
+                live.fail_if_slept();
             }
             drop(keep_open);
             if mode == RunMode::Script {

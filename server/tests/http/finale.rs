@@ -23,13 +23,13 @@ const TABLE: [(&str, &str, &str); 7] = [
     ("turn_off=lock", "once¹² once² once¹² once¹ once¹² once¹²", "The key alone pays every night once."),
 ];
 
-fn press(learner: &Learner, form: &str) {
+pub fn press(learner: &Learner, form: &str) {
     let answer = learner.press(PATH, form);
     assert_eq!(answer.status, 303, "{form}: {}", answer.body);
 }
 
 /// The learner's page, once all nights have a result.
-fn measured(learner: &Learner) -> FinaleMainPage {
+pub fn measured(learner: &Learner) -> FinaleMainPage {
     let page = || learner.json::<FinaleMainPage>("/api/lesson/fix");
     for _ in 0..TRIES {
         match until_some("six nights", || Some(page()).filter(|page| page.fix_status != FixStatus::Running)) {
@@ -51,7 +51,7 @@ fn cell(line: &NightLine) -> String {
     [summary.outcome.name()].into_iter().chain(notes).collect()
 }
 
-fn runs(page: FinaleMainPage) -> Vec<String> {
+pub fn runs(page: FinaleMainPage) -> Vec<String> {
     let runs = page.nights.into_iter().map(|line| match line.status {
         NightStatus::Measured { run, .. } => run,
         other => panic!("{other:?}"),

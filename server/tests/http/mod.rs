@@ -25,6 +25,7 @@ mod race;
 mod scenes;
 mod search;
 mod shutdown;
+mod sleep;
 mod slow_clients;
 mod time_between_moves;
 mod timelines;

@@ -16,7 +16,7 @@ use crate::common::learner::Learner;
 use crate::common::served::{Answer, Served, serve};
 use crate::common::{data_dir, until_some};
 
-struct PuzzleClient<'a>(&'a Learner<'a>, &'a str);
+pub struct PuzzleClient<'a>(pub &'a Learner<'a>, pub &'a str);
 
 impl PuzzleClient<'_> {
     fn post(&self, command: &PuzzleCommand) -> Answer {
@@ -30,7 +30,7 @@ impl PuzzleClient<'_> {
     }
 
     /// Asks until the session is ready, as the page does.
-    fn send(&self, mut command: PuzzleCommand) -> PuzzleState {
+    pub fn send(&self, mut command: PuzzleCommand) -> PuzzleState {
         until_some("the session", || {
             let state = self.ask(&command);
             if !matches!(command, PuzzleCommand::Move(_) | PuzzleCommand::Undo) {
@@ -40,7 +40,7 @@ impl PuzzleClient<'_> {
         })
     }
 
-    fn play(&self, moves: &str) -> PuzzleState {
+    pub fn play(&self, moves: &str) -> PuzzleState {
         let mut states: Vec<_> = moves.split(' ').map(|word| self.send(command(word))).collect();
         states.pop().unwrap()
     }

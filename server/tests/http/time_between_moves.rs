@@ -25,7 +25,7 @@ impl<'a> Session<'a> {
         replicas.chars().for_each(|name| self.act(json!({ "step": name })));
     }
 
-    fn events(&self) -> Vec<Event> {
+    pub fn events(&self) -> Vec<Event> {
         self.learner.json(&format!("/api/runs/{}/log", self.run))
     }
 
@@ -62,12 +62,12 @@ impl<'a> Session<'a> {
         assert_eq!(self.payers(), payers, "after Undo");
     }
 
-    fn think_until(&self, has_happened: impl Fn(&Kind) -> bool) {
+    pub fn think_until(&self, has_happened: impl Fn(&Kind) -> bool) {
         until_some("the event", || self.events().iter().any(|event| has_happened(&event.kind)).then_some(()));
     }
 
     /// Plays the link to the moves for another learner, who can also undo the tick.
-    fn shared(&self) -> Session<'a> {
+    pub fn shared(&self) -> Session<'a> {
         let moves = self.moves();
         let learner = Learner::new(self.learner.lab);
         let (path, query) = moves["address"].as_str().unwrap().split_once('?').unwrap();

@@ -299,6 +299,8 @@ impl Environment {
         self.state().pooler = None;
         self.bank.close().await;
         super::lab_failure::check(self);
+        let is_spoilt = why == EndReason::Done && !self.is_live() && self.state_watch.read(|run| run.has_slept);
+        let why = if is_spoilt { EndReason::Inconclusive } else { why };
         let closed_us = crate::clock::now_us();
         if self.stores.check_runs(Endpoint::Postgres).is_ok()
             && let Err(error) = self.observer.flush_notifications().await

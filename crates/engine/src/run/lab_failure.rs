@@ -1,6 +1,6 @@
 //! Logs that a part of the lab has failed although no fault was injected, which makes the run inconclusive. A crash is
-//! noticed where its process is watched. This module looks for what ends no process: a full disk, and a bank that cannot
-//! use its database.
+//! noticed where its process is watched. This module looks for what ends no process: a full disk, a bank that cannot
+//! use its database, and a sleep of the machine during a script.
 
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use super::environment::Environment;
 use super::log::Recorder;
 use crate::disk;
+use crate::sleep::SLEPT_MESSAGE;
 
 const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -35,7 +36,19 @@ pub(super) fn watch(env: &Environment) {
     });
 }
 
+/// Fails the run if the machine has slept. A script has not planned for that time, whereas a learner can go on playing.
+pub fn check_sleep(env: &Environment) {
+    env.recorder.note_sleep();
+    if env.state_watch.read(|run| run.has_slept && !run.has_lab_failed) {
+        note(&env.recorder, SLEPT_MESSAGE.to_owned());
+    }
+}
+
 pub(super) fn check(env: &Environment) {
+    if !env.is_live() {
+        check_sleep(env);
+    }
+
     let (has_failed, has_disturbed_postgres) =
         env.state_watch.read(|run| (run.has_lab_failed, run.has_disturbed_postgres));
     if has_failed {

@@ -10,6 +10,7 @@ use rand::RngExt;
 use tokio::sync::watch;
 
 use crate::clock;
+use crate::sleep::SleepWatch;
 
 /// The id of a run: 128 random bits, in hexadecimal.
 pub type RunId = String;
@@ -94,11 +95,15 @@ impl Log {
 #[derive(Clone, Debug)]
 pub struct Recorder {
     log: Arc<Mutex<Arc<Log>>>,
+    sleeps: Arc<Mutex<SleepWatch>>,
 }
 
 impl Default for Recorder {
     fn default() -> Self {
-        Recorder { log: Arc::new(Mutex::new(Arc::new(Log::default()))) }
+        Recorder {
+            log: Arc::new(Mutex::new(Arc::new(Log::default()))),
+            sleeps: Arc::new(Mutex::new(SleepWatch::start())),
+        }
     }
 }
 
@@ -110,8 +115,20 @@ impl Recorder {
 
     /// Appends an event and returns its number, or `None` if the run has ended.
     pub fn record(&self, at_us: u64, until_us: Option<u64>, source: Source, kind: Kind) -> Option<u64> {
+        self.note_sleep();
+
         // Hold this lock while writing, so that no event is written to a segment that has just ended.
         self.log.lock().push(at_us, until_us, source, kind)
+    }
+
+    /// Appends `slept` if the machine has slept. Each event does this first, so a sleep precedes all that it has caused.
+    pub fn note_sleep(&self) {
+        let log = self.log.lock();
+        let Some(sleep) = self.sleeps.lock().take() else { return };
+
+        if log.newest() > 0 {
+            log.push(sleep.at_us, None, Source::Runner, Kind::Slept { ms: sleep.ms(), skipped_ms: sleep.skipped_ms });
+        }
     }
 
     /// Appends an event with `Source::Runner` and the current time.

@@ -44,6 +44,8 @@ pub enum StartCondition {
     Replies,
     /// The end of a time between two moves. Waiting for it takes the place of the action, and Undo does not stop there.
     Passed { until_ms: u64, inexact: Option<InexactReason> },
+    /// The replies to the previous action. This one is no move: it skips the time of a sleep, and Undo does not stop there.
+    Slept,
     /// The run must stand as it did when the action was first taken.
     Recorded(RecordedState),
 }
@@ -85,13 +87,14 @@ impl ListedMove {
     pub fn listed(action: Action) -> ListedMove {
         let condition = match action {
             Action::PassTime { .. } => StartCondition::Now,
+            Action::Elapse { .. } => StartCondition::Slept,
             _ => StartCondition::Replies,
         };
         ListedMove { action, condition }
     }
 
     pub fn is_move(&self) -> bool {
-        !matches!(self.condition, StartCondition::Passed { .. })
+        !matches!(self.condition, StartCondition::Passed { .. } | StartCondition::Slept)
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! There is one rule for time: a replay makes each move as long after the previous one as the learner did. The time
 //! between two moves is recorded as the action `pass_time`, in the list and in the log, whatever has happened in it.
+//! Only a sleep of the machine is recorded as `elapse`, because no replica could act during it.
 
 use std::time::Duration;
 
@@ -14,10 +15,11 @@ use super::actions::{self, pass_time};
 use super::environment::Environment;
 use super::error::ActionError;
 use super::fast_replay::{self, POLL_INTERVAL};
-use super::move_list::{InexactReason, ListedMove, MoveList, RecordedState, RunPosition, StartCondition};
+use super::move_list::{InexactReason, ListedMove, MAX_TIME_MS, MoveList, RecordedState, RunPosition, StartCondition};
 use super::state::RunState;
 use crate::clock::now_us;
 use crate::protocol::control::ControlMessage;
+use crate::sleep::SleepWatch;
 
 /// The longest that a replay really spends on the time between two moves. It covers the timeout of a payment.
 pub(super) const MAX_WAIT_MS: u64 = 30_000;
@@ -46,6 +48,7 @@ pub struct Player {
     recorded_seq: u64,
     /// Where the run stood then.
     recorded_position: RunPosition,
+    sleeps: SleepWatch,
 }
 
 impl Player {
@@ -58,6 +61,34 @@ impl Player {
             recorded_ms: 0,
             recorded_seq: 0,
             recorded_position: env.state_watch.read(RunPosition::of),
+            sleeps: SleepWatch::start(),
+        }
+    }
+
+    pub fn has_sleep_to_follow(&self) -> bool {
+        self.sleeps.has_slept()
+    }
+
+    /// If the machine has slept, records that, and moves the replicas' clocks on. Call this before recording time.
+    pub async fn follow_sleep(&mut self, env: &Environment) {
+        let Some(sleep) = self.sleeps.take() else { return };
+        env.recorder.note_sleep();
+
+        if !env.can_skip_time() {
+            // `elapse` would be refused, so the sleep counts as time between moves.
+            self.origin_ms -= sleep.skipped_ms.cast_signed();
+        } else if env.state().setup.gated != Gated::No && !self.move_list.moves.is_empty() {
+            self.origin_ms += sleep.stalled_ms.cast_signed();
+            self.record_time(env);
+
+            let action = Action::Elapse { ms: sleep.ms().min(MAX_TIME_MS) };
+            env.recorder.note(Kind::TimePassed { action: action.clone() });
+            self.move_list.moves.push(ListedMove { action, condition: StartCondition::Slept });
+            self.mark_all_recorded(env);
+        }
+
+        if let Err(error) = Box::pin(actions::follow_sleep(env, sleep.skipped_ms)).await {
+            tracing::warn!(%error, "a run could not catch up with the machine's sleep");
         }
     }
 
@@ -103,7 +134,9 @@ impl Player {
             StartCondition::Recorded(recorded) => {
                 fast_replay::step(env, self.next_step(), &action, recorded.newest_fire_ms).await?
             }
-            StartCondition::Now | StartCondition::Replies => actions::step(env, self.next_step(), &action).await?,
+            StartCondition::Now | StartCondition::Replies | StartCondition::Slept => {
+                actions::step(env, self.next_step(), &action).await?
+            }
         }
         match (action, condition) {
             (Action::Reset, _) => {
@@ -151,10 +184,10 @@ impl Player {
                 wait_for_position(env, &recorded.before).await?;
             }
             StartCondition::Passed { until_ms, .. } => self.pass_time_until(env, *until_ms).await?,
-            StartCondition::Replies if !env.is_in_lockstep() => {
+            StartCondition::Replies | StartCondition::Slept if !env.is_in_lockstep() => {
                 env.state_watch.until(REPLY_TIMEOUT, |run| run.has_all_replies().then_some(())).await;
             }
-            StartCondition::Now | StartCondition::Replies => {}
+            StartCondition::Now | StartCondition::Replies | StartCondition::Slept => {}
         }
         Ok(())
     }

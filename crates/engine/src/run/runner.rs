@@ -3,6 +3,8 @@
 //!
 //! After the last step, the run waits up to `end_limit_ms` until each lock attempt of a running replica has finished or
 //! stopped at a gate. Attempts that are stopped at a gate stay there.
+//!
+//! A run during which the machine has slept proves nothing, and is repeated.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,6 +29,7 @@ use super::export::judged;
 use super::log::new_run_id;
 use super::{actions, connections};
 use crate::lab::Lab;
+use crate::sleep::{SLEPT_MESSAGE, repeat_until_awake};
 
 /// The outcome of a run. Only `Held` and `Failed` are test results. The others mean that the test did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,6 +88,20 @@ pub async fn run_cancellable(
 
 /// Like [`run_cancellable`], but holds a permit of `starts` while the run's processes start.
 pub async fn run_paced(
+    lab: &Lab,
+    scenario: &Scenario,
+    tag: Option<String>,
+    cancel: &CancellationToken,
+    starts: Option<&Semaphore>,
+) -> Finished {
+    match repeat_until_awake(|| run_once(lab, scenario, tag.clone(), cancel, starts)).await {
+        Ok(finished) => finished,
+        Err(finished) if finished.outcome == RunOutcome::Interrupted => finished,
+        Err(finished) => Finished { outcome: RunOutcome::Inconclusive(SLEPT_MESSAGE.to_owned()), ..finished },
+    }
+}
+
+async fn run_once(
     lab: &Lab,
     scenario: &Scenario,
     tag: Option<String>,

@@ -59,6 +59,7 @@ pub struct RunState {
     pub payments: usize,
     pub deadlines: Deadlines,
     pub has_lab_failed: bool,
+    pub has_slept: bool,
     /// Whether a step may have kept the bank from its database, which is in the run's Postgres.
     pub has_disturbed_postgres: bool,
     setup: Setup,
@@ -217,6 +218,7 @@ impl RunState {
             *self = RunState::default();
         }
         self.has_lab_failed |= event.kind.lab_failure().is_some();
+        self.has_slept |= matches!(event.kind, Kind::Slept { .. });
         self.has_disturbed_postgres |= matches!(
             event.kind,
             Kind::StepBegan {

@@ -7,6 +7,7 @@ use domain::action::Action;
 use domain::event::ProcessState;
 use domain::ids::Endpoint;
 
+use crate::protocol::control::ControlMessage;
 use crate::protocol::skipped_time::SkippedTime;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
@@ -29,12 +30,30 @@ select format('update %I set %s', c.table_name,
 pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
     env.check(&Action::Elapse { ms })?;
     let shift_ms = i64::try_from(ms).map_err(ActionError::lab)?;
-    let mut clocks = StoppedClocks::stop(env, ms)?;
+    let clocks = StoppedClocks::stop(env, ms)?;
     shift_rows(env, shift_ms).await?;
     for node in env.arena.started_nodes().into_iter().map(Endpoint::Redis).filter(|node| !is_dead_node(env, *node)) {
         keys::shift_expiries(env, node, shift_ms).await?;
     }
     coordinators::elapse(env, ms).await?;
+    restart_clocks(env, clocks).await
+}
+
+/// Skips the time of a sleep wherever that is left to do. Postgres and Redis follow the wall clock, and have done it.
+pub(super) async fn after_sleep(env: &Environment, skipped_ms: u64) -> Result<(), ActionError> {
+    let clocks = StoppedClocks::stop(env, skipped_ms)?;
+    if env.can_skip_time() {
+        coordinators::elapse(env, skipped_ms).await?;
+    }
+
+    // Even if the lease clocks have counted the sleep, the timers that wait for them may not have.
+    for name in env.replicas.names().iter().filter(|name| skipped_ms == 0 && !env.is_gone(name)) {
+        env.replicas.send_control(name, ControlMessage::Elapsed)?;
+    }
+    restart_clocks(env, clocks).await
+}
+
+async fn restart_clocks(env: &Environment, mut clocks: StoppedClocks<'_>) -> Result<(), ActionError> {
     if !env.is_in_lockstep() {
         clocks.restart(|_| true)?;
     }

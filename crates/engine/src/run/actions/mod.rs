@@ -90,6 +90,17 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
     result
 }
 
+/// Brings the run to where an `elapse` step of the same length would have left it.
+pub(super) async fn follow_sleep(env: &Environment, skipped_ms: u64) -> Result<(), ActionError> {
+    elapse::after_sleep(env, skipped_ms).await?;
+
+    if env.is_in_lockstep() {
+        Box::pin(lockstep::wait_until_quiescent(env)).await;
+        Box::pin(waiters::take_turns(env)).await?;
+    }
+    Ok(())
+}
+
 /// Whether, in lockstep, the action must be followed by a wait until the run is quiescent. The other actions change
 /// nothing, or do that waiting themselves.
 fn needs_quiescence_wait(action: &Action) -> bool {
