@@ -171,7 +171,8 @@ pub(super) fn version_of(path: &Path) -> Option<InstalledProgram> {
     if !path.is_file() {
         return None;
     }
-    let output = Command::new(path).arg("--version").output().ok()?;
+    // Stores do not get the lab's preloaded libraries when they run either. Redis hangs with libfaketime.
+    let output = Command::new(path).arg("--version").env_remove("LD_PRELOAD").output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     Some(InstalledProgram { path: path.to_owned(), version: version_in(&text)?, text: shorten_version_text(&text) })
 }
