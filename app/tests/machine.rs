@@ -1,7 +1,9 @@
-//! Tests of the strategy's state diagram: each replica's current state, and the selected replica's path.
+//! Tests of what the tab Machine shows: each replica's current state, and the selected replica's path.
 
-use app::run::machine::{MachineTrace, Positions, html};
+use app::run::machine::Positions;
+use app::run::state::RunProjection;
 use domain::event::{Event, Kind};
+use domain::machine::{Outcome, TaskState};
 use domain::setup::{Setup, SetupChange};
 use sample::{SETTLE, SampleAttempt, SampleLog};
 
@@ -32,97 +34,70 @@ fn log() -> SampleLog {
     log
 }
 
-fn positions(events: &[Event], chosen: &str) -> Positions {
-    Positions::new(MachineTrace::of(events, SETTLE), chosen)
+fn positions(events: &[Event], chosen: Option<&str>) -> Positions {
+    Positions::of(&RunProjection::of(events), events, SETTLE, chosen)
 }
 
-#[test]
-fn every_transition_is_in_both_pictures_and_in_the_list() {
-    for info in domain::strategy::ALL {
-        let page = html(&SampleLog::new(Setup { strategy: info.name.into(), ..Setup::live() }).events, SETTLE, "A");
-        for (from, on, to) in info.transitions {
-            let [from, on, to] = [*from, *on, *to].map(domain::strategy::label_in_words);
-            assert_eq!(page.matches(&format!("<title>{from} → {to}: {on}<")).count(), 2, "{}: {on}", info.name);
-            assert_eq!(page.matches(&format!("<b>{from} → {to}</b> {on}<")).count(), 1, "{}: {on}", info.name);
-        }
-    }
+fn states(positions: &Positions) -> Vec<Option<&str>> {
+    positions.replicas.iter().map(|replica| replica.state).collect()
 }
 
 #[test]
 fn replicas_are_shown_at_their_state() {
-    let log = log();
-    let drawn = positions(&log.events, "");
-    assert_eq!(drawn.replicas_in("working"), ["A"]);
-    assert_eq!(drawn.replicas_in("waiting"), ["B"]);
-    assert_eq!(drawn.replicas_in("idle"), ["C"]);
-    assert!(drawn.replicas_in(".").is_empty());
+    assert_eq!(states(&positions(&log().events, None)), [Some("working"), Some("waiting"), Some("idle")]);
+    assert_eq!(positions(&[], None), Positions::default());
 }
 
 #[test]
 fn path_of_the_selected_replica_is_marked() {
     let log = log();
-    let of_a = positions(&log.events, "");
-    assert_eq!(of_a.state_class("working"), "sm-s lit rep-line c-a", "A entered last");
-    assert_eq!(of_a.state_class("acquiring"), "sm-s took");
-    assert_eq!(of_a.transition_class("entering", "working"), "sm-e took");
-    assert_eq!(of_a.transition_class("working", "effecting"), "sm-e next");
-    assert_eq!(of_a.transition_class("acquiring", "waiting"), "sm-e");
+    assert_eq!(positions(&log.events, None).path(), ["idle", "acquiring", "entering", "working"], "A entered last");
 
-    let of_b = positions(&log.events, "B");
-    assert_eq!(of_b.state_class("waiting"), "sm-s lit rep-line c-b");
-    assert_eq!(of_b.transition_class("acquiring", "waiting"), "sm-e took");
-    assert!(html(&log.events, SETTLE, "B").contains("2×"), "B asked twice");
-    assert_eq!(of_b.replicas_in("working"), ["A"], "the positions of the other replicas do not change");
+    let of_b = positions(&log.events, Some("B"));
+    assert_eq!(of_b.taken("acquiring", "waiting").len(), 2, "B asked twice");
+    assert_eq!(of_b.taken("acquiring", "waiting").last(), log.events.last().map(|event| &event.seq));
+    assert!(of_b.taken("acquiring", "entering").is_empty());
 }
 
 #[test]
 fn picture_of_an_earlier_event_ignores_later_ones() {
     let log = log();
     let entering = log.events.iter().position(|e| matches!(&e.kind, Kind::Strategy { to, .. } if to == "entering"));
-    let drawn = positions(&log.events[..=entering.unwrap()], "A");
-    assert_eq!(drawn.state_class("entering"), "sm-s lit rep-line c-a");
-    assert_eq!(drawn.transition_class("entering", "working"), "sm-e next");
-    assert_eq!(drawn.replicas_in("idle"), ["B", "C"]);
+    let drawn = positions(&log.events[..=entering.unwrap()], Some("A"));
+    assert_eq!(drawn.path(), ["idle", "acquiring", "entering"]);
+    assert_eq!(states(&drawn), [Some("entering"), Some("idle"), Some("idle")]);
 }
 
 #[test]
-fn finished_replica_stays_at_the_end_until_its_next_slot() {
+fn finished_replica_keeps_its_path_until_its_next_tick() {
     let mut log = log();
     let a = SampleAttempt { id: "A.1.1".parse().unwrap(), slot: sample::settle_slot(1) };
     moves(&mut log, 1400.0, &a, &["working", "effecting", "effect sent", "leaving", "releasing", "idle"]);
-    let drawn = positions(&log.events, "A");
-    assert_eq!(drawn.replicas_in("."), ["A"]);
-    assert_eq!(
-        (drawn.state_class(".").as_str(), drawn.state_class("idle").as_str()),
-        ("sm-s lit rep-line c-a", "sm-s took")
-    );
+    log.finish(1410.0, &a, TaskState::Releasing, Outcome::Executed, "done");
+    assert!(positions(&log.events, Some("A")).path().ends_with(&["leaving", "releasing", "idle"]));
+
     log.due(6000.0, "A", SETTLE);
-    assert_eq!(positions(&log.events, "A").replicas_in("idle"), ["A", "C"]);
+    assert_eq!(positions(&log.events, Some("A")).path(), ["idle"]);
 }
 
-/// An attempt keeps the strategy that it began with. A change of strategy applies only to later attempts.
 #[test]
 fn running_attempt_keeps_the_machine_of_its_strategy() {
     let mut log = log();
     log.set(2000.0, SetupChange { strategy: Some("redlock".into()), ..SetupChange::default() });
-    let drawn = positions(&log.events, "A");
-    assert_eq!((drawn.strategy, drawn.status("C").as_str()), (Some("pg-lease"), "idle under redlock"));
-    assert_eq!((drawn.replicas_in("working"), drawn.replicas_in("idle")), (vec!["A".to_owned()], vec![]));
-    assert!(html(&log.events, SETTLE, "C").contains("State machine of redlock"));
+
+    let drawn = positions(&log.events, Some("A"));
+    assert_eq!((drawn.info().unwrap().name, drawn.replicas[2].status.as_str()), ("pg-lease", "idle under redlock"));
+    assert_eq!(states(&drawn), [Some("working"), Some("waiting"), None]);
+    assert_eq!(positions(&log.events, Some("C")).info().unwrap().name, "redlock");
 }
 
 #[test]
-fn dead_replica_is_shown_as_crashed() {
+fn faults_show_in_the_status() {
     let mut log = log();
     log.kill(1500.0, "A");
-    assert!(html(&log.events, SETTLE, "A").contains(">crashed<"));
-    let trace = MachineTrace::of(&log.events, SETTLE);
-    assert_eq!(trace.by_replica["A"].process, Some(domain::event::ProcessState::Gone));
-}
+    log.pause(1600.0, "B");
 
-#[test]
-fn variant_is_shown_with_its_difference() {
-    let log = SampleLog::new(Setup { strategy: "pg-lease/host-token".into(), ..Setup::live() });
-    assert!(html(&log.events, SETTLE, "").contains("<b>host-token</b>: The token is the host"));
-    assert!(html(&[], SETTLE, "").is_empty());
+    let drawn = positions(&log.events, Some("A"));
+    assert_eq!([&drawn.replicas[0].status, &drawn.replicas[1].status], ["crashed", "waiting, paused"]);
+    assert_eq!(states(&drawn), [None, Some("waiting"), Some("idle")]);
 }

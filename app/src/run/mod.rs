@@ -5,7 +5,7 @@
 //! | [`state`] | the state of a run, and its texts and pictures; pure, tested without a browser |
 //! | [`presentation`] | which part of a run the stage shows, and how that part has ended; pure |
 //! | [`heading`] | what kind of run it is, and the facts above its stage |
-//! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
+//! | [`machine`] | the replicas' positions in their strategy's state machine; pure |
 //! | [`puzzle`] | the commands of a puzzle's board, and their answers |
 //! | `test_case` | a homework test case that ran in the grader's sandbox |
 //! | [`data`] | the data that the pages are rendered from |

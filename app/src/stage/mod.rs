@@ -9,7 +9,7 @@
 //! | `flow` | all commands of a tick beside all its data, in the place of the two views |
 //! | `store_history` | what has happened to the store during this tick |
 //! | `listing`, `script`, `journal` | the body of a replica's card: its code, or what a user's program has done |
-//! | `machine` | the state machines, small and large |
+//! | `machine` | the state machines, small, large and whole |
 //! | `badges` | badges and labels that several parts use |
 //! | `player` | which frame is shown, and when the next one follows |
 //! | `controls` | the caption and the player's buttons |
@@ -29,7 +29,7 @@ mod flow;
 mod journal;
 mod layout;
 mod listing;
-mod machine;
+pub(crate) mod machine;
 mod message;
 mod other_replicas;
 pub(crate) mod player;

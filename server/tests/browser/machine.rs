@@ -31,7 +31,18 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
     let state =
         one.value("the command's state", "return document.querySelector('.commands-text .link').textContent").await;
     one.press_selector(".commands-text .link").await;
-    one.wait_for_text(".mach-svg[aria-label*=pg-row-lock] .sm-s.lit > text", state.as_str().unwrap()).await;
-    one.wait_for(".mach-a .sm-e.took").await;
+    one.wait_for_text(".st-whole [aria-label*=pg-row-lock] .st-state.now", state.as_str().unwrap()).await;
+    one.wait_for(".st-whole .st-edge.taken").await;
+    one.wait_for(".mach-t .took .link").await;
+
+    let transitions = domain::strategy::info("pg-row-lock").unwrap().transitions.len();
+    for part in [".st-whole .st-edge", ".mach-t li"] {
+        assert_eq!(one.value(part, &format!("return document.querySelectorAll('{part}').length")).await, transitions);
+    }
+
+    one.press_selector(".who-b").await;
+    one.wait_for_text(".mach", "The path of A").await;
+    let state = one.value("A's state", "return document.querySelector('.who-b > :last-child').textContent").await;
+    one.wait_for_text(".st-whole.c-a .st-state.now", state.as_str().unwrap()).await;
     one.close().await;
 }

@@ -2,19 +2,13 @@
 
 use leptos::prelude::*;
 
-use super::view_state::ViewState;
+use super::view_state::view_state;
 
 #[component]
 pub(crate) fn EventLink(seq: u64) -> impl IntoView {
-    // The context may be missing: the server also renders state machines, with their links, outside of a run view.
-    let state = use_context::<ViewState>();
-    let show = move |_| {
-        if let Some(state) = state {
-            state.seek(seq);
-        }
-    };
+    let state = view_state();
     view! {
-        <button class="link num" title="Go to this event" data-seq=seq on:click=show>
+        <button class="link num" title="Go to this event" data-seq=seq on:click=move |_| state.seek(seq)>
             {format!("#{seq}")}
         </button>
     }

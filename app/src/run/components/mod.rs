@@ -9,7 +9,7 @@
 //! | `controls` | the buttons on the stage |
 //! | `caption` | the caption, the outcome line, and the buttons beside them |
 //! | `incidents` | the row below the stage |
-//! | `drawer`, `event_navigation`, `machine` | the drawer and its tabs |
+//! | `drawer`, `event_navigation` | the drawer and its tabs |
 //! | `menu`, `tools`, `notice` | what opens above the page |
 //! | `view_state`, `animation_loop`, `stream`, `keys` | the shared state, and what changes it |
 //! | `board` | the stage and its controls as a puzzle, for the lesson and the homework |
@@ -26,7 +26,6 @@ mod event_navigation;
 mod heading;
 mod incidents;
 mod keys;
-pub(crate) mod machine;
 mod menu;
 mod notice;
 pub(crate) mod run_view;

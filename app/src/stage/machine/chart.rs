@@ -142,12 +142,7 @@ pub(in crate::stage) fn small(
         (available_size.get().1 >= TALL_HEIGHT && !marker.read().replica.is_empty())
             .then(|| (marker.get(), (x + 4, y - 4)))
     });
-    let draw = |text: String| {
-        let width = 9 + 7 * text.chars().count() as i32;
-        view! { <rect x="-8" y="-8" width=width height="16" rx="4" /><text x=width / 2 - 8 y="4">{text}</text> }
-            .into_any()
-    };
-    let draw_marker = move |name: String| rebuilt(move || stage.short_name(&name), draw);
+    let draw_marker = move |name: String| rebuilt(move || stage.short_name(&name), small_badge);
     let label = move || format!("{title}: {}", marker.read().path.last().unwrap_or(&"none yet"));
     view! {
         <div class=move || format!("st-machine {}", colour(&marker.read().replica)) node_ref=element>
@@ -160,6 +155,16 @@ pub(in crate::stage) fn small(
     .into_any()
 }
 
+pub(super) fn badge_width(text: &str) -> i32 {
+    9 + 7 * text.chars().count() as i32
+}
+
+/// Draws a badge whose first letter is at the origin.
+pub(super) fn small_badge(text: String) -> AnyView {
+    let width = badge_width(&text);
+    view! { <rect x="-8" y="-8" width=width height="16" rx="4" /><text x=width / 2 - 8 y="4">{text}</text> }.into_any()
+}
+
 pub(super) fn svg_path(points: impl IntoIterator<Item = Point>) -> String {
     format!("M{}", points.into_iter().map(|(x, y)| format!("{x} {y}")).collect::<Vec<_>>().join("L"))
 }
@@ -170,10 +175,7 @@ fn draw_arrow(ChartArrow { from, to, points, label }: ChartArrow, markers: Memo<
     let dy = (y - before.1).signum();
     let head =
         svg_path([(x - 4 * dx - 3 * dy, y - 4 * dy - 3 * dx), (x, y), (x - 4 * dx + 3 * dy, y - 4 * dy + 3 * dx)]);
-    let has_taken_arrow = move |marker: &Marker| {
-        (from == to && marker.has_looped) || marker.path.windows(2).any(|pair| pair == [from, to])
-    };
-    let is_taken = move || markers.read().iter().any(has_taken_arrow);
+    let is_taken = move || markers.read().iter().any(|marker| marker.has_taken(from, to));
     view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=svg_path(points) + &head />{label.view()}</g> }.into_any()
 }
 

@@ -5,6 +5,10 @@
 //! *marker* is a replica's badge inside its current state. `room` is the available width and height, and a `pitch` is
 //! the distance from the start of one column or row to the next.
 
+use std::collections::BTreeSet;
+
+use domain::strategy::label_in_words;
+
 use super::chart::{Chart, ChartArrow, ChartLabel, ChartState, Point, TEXT_LINE_HEIGHT, width_of, wrap_text};
 use super::{LabelledTransition, MachineDefinition};
 
@@ -21,6 +25,9 @@ const LABEL_GAPS: Point = (158, 24);
 const SMALL_STATE_HEIGHT: i32 = 22;
 /// From this height on, a small machine has its exit states, its labels and its marker.
 pub(super) const TALL_HEIGHT: i32 = 64;
+/// In a whole machine, the distance between two states, and that between two parallel lines.
+const WHOLE_GAP: i32 = 10;
+const LANE_PITCH: i32 = 6;
 
 /// Arranges the markers of a large state in a grid. `count` is how many should fit.
 #[derive(Clone, Copy)]
@@ -218,6 +225,60 @@ fn vertical_chart(machine: &MachineDefinition, room: Point, grid: MarkerGrid) ->
     })
 }
 
+/// All states in one row, or in one column if the row would be wider than `width`. The arrows have no labels.
+pub(super) fn whole(machine: &MachineDefinition, width: i32, grid: MarkerGrid) -> Chart {
+    let row = whole_in_line(machine, grid, true);
+    if row.size.0 <= width { row } else { whole_in_line(machine, grid, false) }
+}
+
+/// An arrow that does not lead to the next state takes a lane: on one side of the states if it leads forward, and on the
+/// other if it leads back. Arrows to the same state share their lane. Points are first along the line, then across it.
+fn whole_in_line(machine: &MachineDefinition, grid: MarkerGrid, is_row: bool) -> Chart {
+    let turn = |(along, across): Point| if is_row { (along, across) } else { (across, along) };
+    let index = |name: &str| machine.main_path.iter().position(|state| *state == name).unwrap_or(0);
+    let detours = machine.arrows.iter().map(|(from, _, to)| (index(from), index(to)));
+    let (ahead, back): (BTreeSet<_>, BTreeSet<_>) =
+        detours.filter(|(from, to)| *to != from + 1).partition(|(from, to)| from < to);
+
+    // The nearer a lane's state, the nearer the lane is to the states.
+    let lanes_ahead = Vec::from_iter(BTreeSet::from_iter(ahead.iter().map(|(_, to)| *to)));
+    let lanes_back = Vec::from_iter(BTreeSet::from_iter(back.iter().map(|(_, to)| *to)).into_iter().rev());
+    let lane_distance = |lane: usize| LANE_PITCH * (lane as i32 + 2);
+    let markers_width = 2 * (grid.marker_width + 2) + 8;
+    let near = lane_distance(lanes_ahead.len());
+    let far = near + if is_row { NAME_INSETS[1].1 + MIN_STATE_HEIGHT } else { NAME_INSETS[0].0 + 2 * markers_width };
+
+    let mut states = Vec::new();
+    let mut along = 1;
+    for name in &machine.main_path {
+        let words = label_in_words(name);
+        let length = if is_row { markers_width.max(width_of(&words) + 10) } else { MIN_STATE_HEIGHT + LANE_PITCH };
+        let mut state = grid.state(name, turn((along, near)), turn((length, far - near)));
+        state.label.lines = vec![words];
+        states.push(state);
+        along += length + WHOLE_GAP;
+    }
+
+    let size = turn((along - WHOLE_GAP + 1, far + lane_distance(lanes_back.len())));
+    Chart::with_arrows(size, states, machine, |from, _, to, _| {
+        let (start, end, target) = (turn(from.corner).0, turn(to.corner).0, index(to.name));
+        let points = if target == index(from.name) + 1 {
+            vec![(end - WHOLE_GAP, (near + far) / 2), (end, (near + far) / 2)]
+        } else {
+            let (detours, lanes, edge, side) =
+                if end > start { (&ahead, &lanes_ahead, near, -1) } else { (&back, &lanes_back, far, 1) };
+            let lane = edge + side * lane_distance(lanes.iter().position(|state| *state == target).unwrap_or(0));
+
+            // Arrows arrive at the beginning of a state, and leave it side by side behind that.
+            let earlier = detours.iter().filter(|detour| detour.0 == index(from.name) && detour.1 > target).count();
+            let exit = start + if is_row { 24 } else { 15 } + 4 * earlier as i32;
+            let entry = end + 9;
+            vec![(exit, edge), (exit, lane - side * 3), (exit - side * 3, lane), (entry, lane), (entry, edge)]
+        };
+        (points.into_iter().map(turn).collect(), ChartLabel::default())
+    })
+}
+
 /// The machine on a card. A low room has one row, which ends in the exit state that `path` has taken. A narrow one
 /// shows the states around the current one.
 pub(super) fn small(machine: &MachineDefinition, room: Point, path: &[&'static str]) -> Chart {
@@ -326,6 +387,26 @@ mod tests {
                         x + marker_width / 2 < state.bottom_right().0 && y + MARKER_HEIGHT / 2 < state.bottom_right().1
                     };
                     assert!(positions.iter().all(is_within), "{state:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_whole_machine_has_all_transitions_and_fits_a_laptop_in_a_row_and_a_phone_in_a_column() {
+        let grid = MarkerGrid { count: 2, marker_width: 23 };
+        for (info, room) in domain::strategy::ALL.iter().flat_map(|info| [(info, (1290, 180)), (info, (340, 800))]) {
+            let chart = whole(&MachineDefinition::of_strategy(info), room.0, grid);
+
+            assert_apart(&chart);
+            assert!(chart.size.0 <= room.0 && chart.size.1 <= room.1, "{}: {:?}", info.name, chart.size);
+            assert!(chart.states.iter().all(|state| grid.positions(state, 2).len() == 2), "{chart:?}");
+            assert_eq!(chart.arrows.len(), info.transitions.len(), "{}", info.name);
+            for arrow in &chart.arrows {
+                for (name, point) in [(arrow.from, arrow.points.first()), (arrow.to, arrow.points.last())] {
+                    let (state, (x, y)) = (chart.state(name).unwrap(), point.unwrap());
+                    let ((left, top), (right, bottom)) = (state.corner, state.bottom_right());
+                    assert!((left..=right).contains(x) && (top..=bottom).contains(y), "{}: {arrow:?}", info.name);
                 }
             }
         }

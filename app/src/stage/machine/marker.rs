@@ -10,7 +10,7 @@ use crate::stage::badges::colour;
 use crate::ui::rebuilt;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::stage) struct Marker {
+pub(crate) struct Marker {
     /// Empty for the marker of a lock that nobody holds.
     pub replica: String,
     /// The states so far. While it is empty, the marker is not drawn.
@@ -27,6 +27,10 @@ pub(in crate::stage) struct Marker {
 type PlacedMarker = Option<(Marker, Point)>;
 
 impl Marker {
+    pub(super) fn has_taken(&self, from: &str, to: &str) -> bool {
+        (from == to && self.has_looped) || self.path.windows(2).any(|pair| pair == [from, to])
+    }
+
     /// The states that lead here from an earlier position. Empty if the marker has gone back.
     fn path_from(&self, previous: &Marker) -> Vec<&'static str> {
         // A state stands twice only while its own arrow is being taken.

@@ -1,5 +1,5 @@
 //! The state machines of the stage: that of a task, of a strategy, and of the lock in the store. Each is drawn small on
-//! a card, or large in the view "State machine".
+//! a card, or large in the view "State machine". The tab Machine has a strategy's whole machine.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -8,21 +8,25 @@
 //! | `chart` | draws the states and arrows, and a small machine |
 //! | `marker` | moves a marker along the arrows |
 //! | `plot` | draws a large machine, whose markers the learner can select |
+//! | `whole` | draws a strategy's whole machine |
 
 mod chart;
 mod layout;
 mod marker;
 mod plot;
+mod whole;
 
 use domain::machine::LockState::{Expired, Free, Held};
 use domain::machine::TaskState::{
     self, Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped,
 };
+use domain::strategy::StrategyInfo;
 use film::{ClaimState, Frame, MachineOutline, ReplicaSnapshot, StageConfig};
 
 pub(super) use self::chart::small;
-pub(super) use self::marker::Marker;
+pub(crate) use self::marker::Marker;
 pub(super) use self::plot::plot;
+pub(crate) use self::whole::whole;
 
 const TIMER_FIRES_LABEL: &str = "the timer fires";
 const JOB_FAILS_LABEL: &str = "the job or its payment failed";
@@ -47,7 +51,7 @@ const TASK_TRANSITIONS_WITHOUT_LOCK: [(TaskState, &str, TaskState); 6] = [
 ];
 
 /// Where an arrow begins, its label, and where it ends.
-type LabelledTransition = (&'static str, &'static str, &'static str);
+pub(crate) type LabelledTransition = (&'static str, &'static str, &'static str);
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct MachineDefinition {
@@ -113,6 +117,28 @@ impl MachineDefinition {
         let arrows = [(Due, Claimed), (Claimed, Sending), (Sending, Done), (Sending, Doubtful), (Sending, Failed)];
         let arrows = arrows.map(|(from, to)| (from.name(), "", to.name()));
         MachineDefinition::new(arrows.into(), |state| [Doubtful.name(), Failed.name()].contains(&state))
+    }
+
+    /// All states of a strategy, in an order in which an arrow leads back only to close a loop.
+    fn of_strategy(info: &StrategyInfo) -> MachineDefinition {
+        let mut machine =
+            MachineDefinition { main_path: Vec::new(), exits: Vec::new(), arrows: info.transitions.to_vec() };
+        if let Some((first, ..)) = info.transitions.first() {
+            machine.put_before_successors(first, &mut Vec::new());
+        }
+        machine
+    }
+
+    fn put_before_successors(&mut self, state: &'static str, seen: &mut Vec<&'static str>) {
+        seen.push(state);
+
+        // A table names the usual successor first. It is visited last, and so ends up nearest.
+        for (from, _, to) in self.arrows.clone().into_iter().rev() {
+            if from == state && !seen.contains(&to) {
+                self.put_before_successors(to, seen);
+            }
+        }
+        self.main_path.insert(0, state);
     }
 
     fn has_state(&self, state: &str) -> bool {
