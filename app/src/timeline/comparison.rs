@@ -71,7 +71,7 @@ pub(crate) fn comparison(
     view! {
         <div class="tl-runs">
             {rebuilt(move || track_on_stage.get(), move |track| stage(track).into_any())}
-            <Timelines timelines=timelines_for_tracks(player) rows control=TimelineControl::of_tracks(player, true) hint=rebuilt(move || track_on_stage.get(), hint) />
+            <Timelines timelines=timelines_for_tracks(player) rows track_on_stage=Signal::derive(move || track_on_stage.get()) control=TimelineControl::of_tracks(player, true) hint=rebuilt(move || track_on_stage.get(), hint) />
         </div>
     }
     .into_any()

@@ -10,7 +10,6 @@ pub(crate) mod comparison;
 mod svg;
 
 use film::timeline::{Alignment, Timeline, TimelinePosition, TimelineStack};
-use film::{WorkloadKind, seconds, time_of_day};
 use leptos::prelude::*;
 
 use crate::stage::player::{AnimationPlayer, PlayMode};
@@ -98,6 +97,9 @@ pub(crate) fn Timelines(
     /// What stands above the titles of the runs.
     #[prop(optional)]
     hint: Option<AnyView>,
+    /// Of several runs, the one whose stage stands above the timelines.
+    #[prop(optional, into)]
+    track_on_stage: Signal<Option<usize>>,
 ) -> impl IntoView {
     let (axis, size) = client::measured((0, 0));
     let width = memo(move || size.get().0);
@@ -112,7 +114,7 @@ pub(crate) fn Timelines(
         };
         widths.into_iter().map(|(class, width)| (class, stack(width))).collect::<Vec<_>>()
     });
-    let timeline_view = TimelineView { timelines, stacks, control, shows_list, axis };
+    let timeline_view = TimelineView { timelines, stacks, control, shows_list, track_on_stage, axis };
     let class = if rows.is_empty() { "tl" } else { "tl tl-compares" };
     let rows: Vec<Option<TimelineRow>> =
         if rows.is_empty() { vec![None] } else { rows.into_iter().map(Some).collect() };
@@ -159,6 +161,7 @@ struct TimelineView {
     stacks: Memo<Vec<(&'static str, TimelineStack)>>,
     control: Option<TimelineControl>,
     shows_list: Signal<bool>,
+    track_on_stage: Signal<Option<usize>>,
     axis: NodeRef<leptos::html::Div>,
 }
 
@@ -172,17 +175,10 @@ impl TimelineView {
         html.finish()
     }
 
-    /// The place and the reading of the stage's clock. Of several runs, it follows the one that has come furthest.
+    /// The place and the reading of the stage's clock.
     fn clock(self, stack: &TimelineStack) -> Option<(f32, String)> {
         let TimelineControl { player, position, .. } = self.control.filter(|control| control.has_clock)?;
-        let (animation, at) = (player.animation.read(), player.at.get());
-        let track = animation.latest_track(at)?;
-        let time_ms = animation.tracks[track].frames.get(animation.steps[at].frames[track])?.time_ms;
-        let time = if animation.tracks[track].config.workload == WorkloadKind::Calls {
-            seconds(time_ms)
-        } else {
-            time_of_day(time_ms)
-        };
+        let (track, time) = player.animation.read().now(player.at.get(), self.track_on_stage.get())?;
         Some((stack.now(track, position.run(track)?)?, format!("now {time}")))
     }
 

@@ -10,7 +10,7 @@ use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 
 use crate::timeline::{Timeline, TimelinePosition, Until};
-use crate::{Film, Frame, FrameChange, Health, MessageAnswer, MessageVerb, StageConfig};
+use crate::{Film, Frame, FrameChange, Health, MessageAnswer, MessageVerb, StageConfig, seconds, time_of_day};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Animation {
@@ -266,11 +266,19 @@ impl Animation {
         Some(TimelinePosition { until: Until::Frame(frame), time_ms, hides_rest: true })
     }
 
-    /// The track whose clock has come furthest at a step.
-    pub fn latest_track(&self, step: usize) -> Option<usize> {
-        let frames = &self.steps.get(step)?.frames;
-        let time_ms = |track: &usize| Some(self.tracks.get(*track)?.frames.get(frames[*track])?.time_ms);
-        (0..frames.len()).max_by_key(time_ms)
+    /// The track whose clock a page shows at a step, and what it reads. That is the track on the stage, or else the one
+    /// whose turn it is, or else the one that has come furthest.
+    pub fn now(&self, step: usize, track_on_stage: Option<usize>) -> Option<(usize, String)> {
+        let AnimationStep { frames, turn, .. } = self.steps.get(step)?;
+        let time_ms = |track: &usize| {
+            let Track { frames: track_frames, timeline, .. } = self.tracks.get(*track)?;
+            Some(track_frames.get(*frames.get(*track)?)?.time_ms.saturating_sub(timeline.zero_ms.unwrap_or(0)))
+        };
+
+        let track = track_on_stage.or(*turn).or_else(|| (0..frames.len()).max_by_key(time_ms))?;
+        let time_ms = time_ms(&track)?;
+        let counts_from_zero = self.tracks[track].timeline.zero_ms.is_some();
+        Some((track, if counts_from_zero { seconds(time_ms) } else { time_of_day(time_ms) }))
     }
 
     /// The first step at which a track has reached a frame.

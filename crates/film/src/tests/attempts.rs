@@ -140,7 +140,7 @@ fn runs_side_by_side_wait_for_each_other() {
 }
 
 #[test]
-fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
+fn runs_side_by_side_show_the_clock_of_the_one_on_the_stage_or_else_the_furthest() {
     let skipping = |minutes: u64| {
         let mut log = under("none");
         log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!({ "elapse": { "ms": minutes * 60_000 } }));
@@ -153,7 +153,18 @@ fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
         code: Vec::new(),
         run: None,
     };
-    assert_eq!(Animation::together([10, 13, 10].map(skipping).into(), &[end]).latest_track(0), Some(1));
+    let animation = Animation::together([10, 13, 10].map(skipping).into(), &[end]);
+
+    let minute = |on_stage| animation.now(0, on_stage).map(|(track, time)| (track, time[..5].to_owned()));
+    assert_eq!(minute(None), Some((1, "00:14".to_owned())));
+    assert_eq!(minute(Some(2)), Some((2, "00:11".to_owned())));
+}
+
+#[test]
+fn the_clock_of_a_timeline_that_counts_from_zero_has_no_time_of_day() {
+    let mut film = Film::before(&domain::setup::Setup::default(), 0);
+    film.timeline.count_from_zero();
+    assert_eq!(Animation::of(film).now(0, None), Some((0, "0.0 s".to_owned())));
 }
 
 #[test]
