@@ -32,6 +32,19 @@ fn audit_marks_slots_that_several_replicas_executed() {
 }
 
 #[test]
+fn a_frequent_job_does_not_push_out_the_audit_rows_of_a_rare_one() {
+    let mut log = SampleLog::new(Setup::live());
+    log.none_slot(1000.0, "backup", &["A"]);
+    for tick in 1..=40 {
+        log.none_slot(f64::from(tick) * 5000.0, SETTLE, &["A"]);
+    }
+
+    let run = RunProjection::of(&log.events);
+    let count = |job| rows::data_tables(&run, job).iter().find(|it| it.table.starts_with("audit")).unwrap().rows.len();
+    assert_eq!([Some("backup"), Some(SETTLE), None].map(count), [1, 24, 24]);
+}
+
+#[test]
 fn a_job_with_done_marks_has_one_row_for_each_marked_tick() {
     let rows = |log: &SampleLog| {
         let sheets = rows::data_tables(&RunProjection::of(&log.events), Some(SETTLE));

@@ -9,8 +9,8 @@ use domain::ids::{AttemptId, Endpoint, Slot};
 use domain::machine::Outcome;
 use serde_json::Value;
 
-/// How many rows of each table are kept.
-const MAX_ROWS: usize = 24;
+/// How many rows of each table are kept. The audit table keeps as many for each job.
+pub(super) const MAX_ROWS: usize = 24;
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct StoreRow {
@@ -85,8 +85,12 @@ impl StoreTables {
                     epoch: *epoch,
                     outcome: *outcome,
                 });
-                if self.audit.len() > MAX_ROWS {
-                    self.audit.remove(0);
+
+                let is_of_job = |row: &AuditRecord| row.slot.schedule == slot.schedule;
+                if self.audit.iter().filter(|row| is_of_job(row)).count() > MAX_ROWS
+                    && let Some(oldest) = self.audit.iter().position(is_of_job)
+                {
+                    self.audit.remove(oldest);
                 }
             }
             _ => {}

@@ -7,7 +7,7 @@ use crate::run::state::view::rows::{self, DataCell, DataTable};
 use crate::stage::badges::badge;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
-use crate::ui::{memo, reactive};
+use crate::ui::memo;
 
 #[component]
 pub(super) fn DataTables() -> impl IntoView {
@@ -20,9 +20,6 @@ pub(super) fn DataTables() -> impl IntoView {
         <div class="rk">
             <Keyed each=move || data_tables.get() key=DataTable::clone children=|data_table| view! { <DataTableView data_table /> } />
         </div>
-        {reactive(move || {
-            data_tables.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })
-        })}
         <p class="foot">
             "These are the newest rows of each table. Rows written by the current event are highlighted. \
              The done marks come from the replicas. All other values were read from the store."

@@ -5,11 +5,8 @@ use domain::machine::Outcome;
 use serde_json::Value;
 
 use crate::run::state::RunProjection;
-use crate::run::state::tables::StoreRow;
+use crate::run::state::tables::{MAX_ROWS, StoreRow};
 use crate::ui::words;
-
-/// How many of the newest done marks and payments are shown.
-const MAX_ROWS: usize = 24;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct DataCell {
@@ -141,8 +138,12 @@ fn done_marks(run: &RunProjection, schedule: Option<&str>) -> DataTable {
 
 fn audit(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let audit = &run.tables.audit;
-    let rows =
-        audit.iter().rev().filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule)).map(|row| {
+    let rows = audit
+        .iter()
+        .rev()
+        .filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule))
+        .take(MAX_ROWS)
+        .map(|row| {
             let is_duplicate = row.outcome == Outcome::Executed
                 && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count()
                     > 1;
