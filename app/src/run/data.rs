@@ -148,8 +148,13 @@ pub struct ComparedRun {
 #[cfg(feature = "ssr")]
 impl ComparedRun {
     pub fn new(id: String, log: &[domain::event::Event], outcome: Option<Summary>) -> ComparedRun {
-        let state = RunProjection::of(log);
+        let mut state = RunProjection::of(log);
         let (job, timeline) = super::presentation::timeline_of_run(log, &state);
+
+        // As in the list of runs.
+        if state.verdict().lab_failure.is_some() {
+            state.ended = Some(EndReason::LabFailed);
+        }
         ComparedRun { id, state, outcome, job, timeline }
     }
 }

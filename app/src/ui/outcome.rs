@@ -1,5 +1,6 @@
 //! The chip that shows an outcome. It always has an icon and a text, and green means exactly one payment.
 
+use domain::event::EndReason;
 use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome};
 use leptos::prelude::*;
@@ -98,6 +99,15 @@ pub fn summary(summary: &Summary) -> AnyView {
 /// Like [`summary`], for a run with so many replicas.
 pub fn summary_among(summary: &Summary, replicas: usize) -> AnyView {
     with_details(summary, &summary.details_among(replicas))
+}
+
+/// The outcome of a whole run, in a list or a comparison.
+pub fn of_run(summary: Option<&Summary>, ended: Option<EndReason>, replicas: usize) -> AnyView {
+    match (summary, ended) {
+        (_, Some(EndReason::Inconclusive | EndReason::LabFailed)) => Chip::Inconclusive.view(),
+        (Some(summary), _) => summary_among(summary, replicas),
+        (None, _) => view! { <span class="muted">"No finished tick"</span> }.into_any(),
+    }
 }
 
 /// The chip of a summary, followed by `details`. Skipped ticks take the green from it.

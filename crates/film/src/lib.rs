@@ -67,7 +67,7 @@ use domain::judge::Judge;
 use domain::log_model::RunClock;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
-use excerpt::LogExcerpt;
+use excerpt::{LogExcerpt, covers};
 pub use fleet::MIN_FLEET_SIZE;
 pub use focus::Focus;
 pub use frame::{
@@ -132,7 +132,15 @@ impl Film {
     fn of_part(log: &[&Event], clock: &RunClock, focus: &Focus, results: &[TickResult]) -> Option<Film> {
         let excerpt = LogExcerpt::of_ticks(log, focus.job(), focus.ticks())?;
         let clock = StageClock::of(clock, &excerpt);
-        Some(FilmBuilder::build(excerpt, focus.clone(), clock, results))
+        let mut film = FilmBuilder::build(excerpt, focus.clone(), clock, results);
+
+        // The bank's chip speaks for all ticks of the film, so it is good only if each of them has an outcome.
+        let last = film.frames.last_mut()?;
+        let is_shown = |result: &&TickResult| covers(focus, &result.slot) && last.ticks.contains(&result.slot.fire_ms);
+        if results.iter().filter(is_shown).any(|result| result.outcome.is_none()) {
+            last.bank.outcome.take_if(|outcome| outcome.is_good());
+        }
+        Some(film)
     }
 
     /// The index of the frame that the event `seq` began, or else of the one that was shown when it happened.

@@ -43,7 +43,8 @@ fn compare(film: &Film, results: &[&TickResult]) -> Result<(), String> {
         return Err(format!("event {} has the caption {:?}", frame.seq, frame.caption));
     }
     let last = film.frames.last().ok_or("a film has no frames")?;
-    let worst = results.iter().filter_map(|result| result.outcome).max();
+    let is_decided = results.iter().all(|result| result.outcome.is_some());
+    let worst = results.iter().filter_map(|result| result.outcome).max().filter(|worst| is_decided || !worst.is_good());
     if last.bank.outcome != worst {
         return Err(format!("the last frame says {:?}, and the judge {results:?}", last.bank.outcome));
     }

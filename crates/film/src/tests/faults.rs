@@ -112,6 +112,17 @@ fn a_tick_that_is_handed_on_after_a_crash_is_a_retry() {
 }
 
 #[test]
+fn the_bank_does_not_call_two_ticks_paid_once_if_the_lab_failed_in_the_second() {
+    let mut log = under("pg-lease");
+    log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).holds(60_000, "A.1.2", 2);
+    let problem = domain::event::Problem { whose: domain::event::Blame::Lab, text: "the disk is full".to_owned() };
+    log.json(60_100, "runner", "trouble", json!({ "problem": problem })).ended(60_200);
+
+    assert_eq!(Vec::from_iter(log.results().iter().map(|tick| tick.outcome)), [Some(TickOutcome::Once), None]);
+    assert_eq!(last(&log).bank.outcome, None);
+}
+
+#[test]
 fn a_tick_is_never_paid_only_once_it_is_over() {
     let mut log = under("pg-lease");
     assert_eq!(last(log.holds(10, "A.1.1", 1)).bank.outcome, None);

@@ -42,8 +42,8 @@ fn compare_href(first: &str, second: &str) -> String {
     format!("/runs/compare?run={first}&run={second}")
 }
 
-fn outcome_of(run: &ComparedRun) -> Option<AnyView> {
-    run.outcome.as_ref().map(|summary| crate::ui::outcome::summary_among(summary, run.state.replicas.len()))
+fn outcome_of(run: &ComparedRun) -> AnyView {
+    crate::ui::outcome::of_run(run.outcome.as_ref(), run.state.ended, run.state.replicas.len())
 }
 
 fn run_link(ComparedRun { id, state, .. }: &ComparedRun) -> AnyView {
@@ -121,10 +121,11 @@ fn as_text(value: Option<&Value>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use domain::event::{CommandName, Event, Fault, Kind};
+    use domain::event::{Blame, CommandName, Event, Fault, Kind, Problem, ProcessState, Source};
     use domain::guard::Guard;
     use domain::ids::Endpoint;
     use domain::setup::Gated;
+    use domain::test_log::TestLog;
     use serde::Deserialize;
 
     use super::*;
@@ -180,6 +181,20 @@ mod tests {
         for part in ["The runs differ in their faults.", "No fault", "The store fails over", "Paid twice"] {
             assert!(page.contains(part), "{part} is not in {page}");
         }
+    }
+
+    #[test]
+    fn a_run_in_which_the_lab_failed_is_inconclusive_and_has_lost_no_tick() {
+        let mut log = TestLog { events: Vec::new(), job: "settle-invoices", period_ms: 60_000, by_timer: false };
+        let problem = Problem { whose: Blame::Lab, text: "replica A crashed".to_owned() };
+        log.began("", None, Setup::default()).due(10, "A.1.1", 1).entered(11, "A.1.1");
+        log.add(20, Source::Runner, Kind::Trouble { problem }).process(20, "A.1.1", ProcessState::Gone).ended(5000);
+        let failed = compared("a1", &log.events);
+        assert_eq!(failed.state.whole_verdict().missed_slots.len(), 1);
+
+        let never_paid = whole_run_counters(&failed.state).pop().unwrap();
+        assert_eq!((never_paid.value.as_str(), never_paid.is_violation), ("–", false));
+        assert_eq!(page([failed, run("b2", |_| ())]).matches("Inconclusive").count(), 2);
     }
 
     #[test]

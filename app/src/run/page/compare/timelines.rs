@@ -45,5 +45,5 @@ fn row(run: &ComparedRun) -> TimelineRow {
         <p>{job}</p>
         <a href=format!("/runs/{}", run.id)>"Open the run"</a>
     };
-    TimelineRow { head: head.into_any(), result: outcome_of(run).into_any(), class: Signal::default() }
+    TimelineRow { head: head.into_any(), result: outcome_of(run), class: Signal::default() }
 }

@@ -1,6 +1,5 @@
 //! The table of stored runs. Its checkboxes select two runs to compare.
 
-use domain::event::EndReason;
 use leptos::ev::{Event, MouseEvent, SubmitEvent};
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
@@ -12,7 +11,7 @@ use crate::run::data::RunLine;
 use crate::run::page::short_id;
 use crate::run::state::setup_period::with_titles;
 use crate::ui::keyed::Keyed;
-use crate::ui::outcome::{self, Chip};
+use crate::ui::outcome;
 use crate::ui::{memo, reactive, words};
 
 #[component]
@@ -127,12 +126,10 @@ fn checkbox_and_name(run: &RunLine) -> AnyView {
 }
 
 fn outcome_of(run: &RunLine) -> AnyView {
-    match (run.outcome.clone(), run.ended) {
-        _ if !run.judged => view! { <span class="muted">"Being judged. Reload in a moment."</span> }.into_any(),
-        (_, Some(EndReason::Inconclusive | EndReason::LabFailed)) => Chip::Inconclusive.view(),
-        (Some(summary), _) => outcome::summary_among(&summary, run.replicas),
-        (None, _) => view! { <span class="muted">"No finished tick"</span> }.into_any(),
+    if !run.judged {
+        return view! { <span class="muted">"Being judged. Reload in a moment."</span> }.into_any();
     }
+    outcome::of_run(run.outcome.as_ref(), run.ended, run.replicas)
 }
 
 /// The Export and Delete buttons of a run. Delete needs a second click to confirm, and resets when it loses the focus.

@@ -1,6 +1,7 @@
 //! The six counters of a verdict, for the timeline and for the comparison of two runs.
 
 use domain::judge::{Finding, Verdict};
+use domain::outcome::TickOutcome;
 
 use crate::run::state::RunProjection;
 use crate::ui::words;
@@ -19,8 +20,7 @@ pub const TAKEOVER_TOOLTIP: &str =
 
 pub const NEVER_PAID_TOOLTIP: &str = "Ticks that were never paid, and that nobody will try again";
 
-/// Tooltip of the "never paid" counter while a slot is pending.
-const PENDING_TOOLTIP: &str = "A tick is not paid yet, but a replica may still pay it";
+const UNDECIDED_TOOLTIP: &str = "A tick has no outcome: it may still be paid, or the run could not decide it";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerdictCounter {
@@ -99,11 +99,11 @@ fn counters_of(run: &RunProjection, verdict: &Verdict, first_seq: u64) -> [Verdi
     ]
 }
 
-/// The counter of missed slots. Shows a dash instead of 0 while a slot may still turn out to be missed.
+/// The counter of the ticks that were never paid. It has a dash instead of 0 if a tick has no outcome.
 fn missed(verdict: &Verdict) -> VerdictCounter {
-    let count = verdict.missed_slots.len() as u64;
+    let count = verdict.ticks.iter().filter(|tick| tick.outcome == Some(TickOutcome::Never)).count() as u64;
     let (value, title) = match count {
-        0 if !verdict.open_slots.is_empty() => ("\u{2013}".to_owned(), PENDING_TOOLTIP),
+        0 if verdict.ticks.iter().any(|tick| tick.outcome.is_none()) => ("–".to_owned(), UNDECIDED_TOOLTIP),
         _ if verdict.has_unlisted_slots => (format!("at least {}", words::grouped(count)), NEVER_PAID_TOOLTIP),
         _ => (words::grouped(count), NEVER_PAID_TOOLTIP),
     };
