@@ -14,7 +14,6 @@ use crate::run::components::app_result::AppSummary;
 use crate::run::data::AppResult;
 use crate::timeline;
 use crate::ui::icons::Icon;
-use crate::ui::outcome::Chip;
 use crate::ui::{client, memo, reactive, with_code};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -51,8 +50,6 @@ pub struct GalleryCell {
     pub has_run: bool,
     /// Whether the schedule stopped, or never stopped repeating.
     pub is_lasting: bool,
-    /// Whether the struck tick was paid, and only ticks behind it were not.
-    pub skips_only_later: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -231,9 +228,6 @@ fn all_details(cell: &GalleryCell) -> Option<AnyView> {
 
 fn outcome(cell: &GalleryCell) -> AnyView {
     match cell.finding.clone() {
-        GalleryResult::Current(result) if cell.skips_only_later => {
-            Chip::NextSkipped.with_notes("oc-line", &result.details)
-        }
         GalleryResult::NotApplicable => view! { <span class="og-none">"not applicable"</span> }.into_any(),
         GalleryResult::NotMeasured => view! { <span class="og-none">"not measured"</span> }.into_any(),
         GalleryResult::Outdated(result) => {

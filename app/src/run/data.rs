@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::heading::RunHeading;
 use super::state::RunProjection;
+use crate::ui::outcome::Chip;
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -73,6 +74,8 @@ pub struct AppResult {
     pub summary: String,
     pub tone: Tone,
     pub outcome: Option<Summary>,
+    /// What `/systems` and its recordings show in place of the outcome, where "Never paid" would mislead.
+    pub chip: Option<Chip>,
     /// What stands beside the outcome.
     pub details: Vec<String>,
     pub is_inconclusive: bool,
@@ -100,6 +103,7 @@ impl AppResult {
             summary: verdict.summary(),
             tone,
             outcome: verdict.outcome.clone(),
+            chip: None,
             details: verdict.details(),
             is_inconclusive: verdict.has(scheduler_rules::verdict::FindingKind::Inconclusive),
             sentences: verdict.sentences.join(" "),

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::heading::Subject;
 use super::state::RunProjection;
+use crate::ui::outcome::Chip;
 
 /// The frame at which a page opens. The browser makes the other frames once it has the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -29,6 +30,8 @@ pub struct OutcomeLine {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Conclusion {
     Paid(Summary),
+    /// What `/systems` calls a recorded run.
+    Recorded(Chip),
     Inconclusive,
     PromiseBroken,
     NoFinding,
@@ -163,10 +166,13 @@ impl OutcomeLine {
         if matches!(focus, Focus::Tick(slot) if slot.fire_ms != opening_tick.slot.fire_ms) {
             return None;
         }
-        let result = match &result.outcome {
-            Some(summary) if Some(summary.outcome) == opening_tick.outcome && run.trouble.is_none() => return None,
-            Some(summary) => Conclusion::Paid(Summary::single(summary.outcome, [].into())),
-            None => Conclusion::Inconclusive,
+        let result = match (result.chip, &result.outcome) {
+            (Some(chip), _) => Conclusion::Recorded(chip),
+            (_, Some(summary)) if Some(summary.outcome) == opening_tick.outcome && run.trouble.is_none() => {
+                return None;
+            }
+            (_, Some(summary)) => Conclusion::Paid(Summary::single(summary.outcome, [].into())),
+            (_, None) => Conclusion::Inconclusive,
         };
         Some(OutcomeLine { result, sentence: headline.as_ref().map(|text| text.replace('`', "")) })
     }

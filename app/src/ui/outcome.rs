@@ -1,14 +1,16 @@
 //! The chip that shows an outcome. It always has an icon and a text, and green means exactly one payment.
 
+use borsh::{BorshDeserialize, BorshSerialize};
 use domain::event::EndReason;
 use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome};
 use leptos::prelude::*;
+use serde::{Deserialize, Serialize};
 
 use super::icons::Icon;
 
 /// What a chip can say.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub enum Chip {
     Tick(TickOutcome),
     /// One tick was paid this many times, which is more than twice.
@@ -17,6 +19,8 @@ pub enum Chip {
     PaidUpTo(u32),
     /// The tick that a fault struck was paid, but the next was not.
     NextSkipped,
+    /// A schedule that does not follow the clock paid each of its ticks, but made none for too long.
+    Gap,
     Inconclusive,
     PromiseBroken,
     NoFinding,
@@ -46,7 +50,7 @@ impl Chip {
             | Chip::PaidUpTo(_)
             | Chip::PromiseBroken
             | Chip::Failed => "oct",
-            Chip::Tick(TickOutcome::Never) | Chip::NextSkipped => "never",
+            Chip::Tick(TickOutcome::Never) | Chip::NextSkipped | Chip::Gap => "never",
             Chip::Tick(TickOutcome::Stopped | TickOutcome::Gone) => "stop",
             Chip::Inconclusive => "help",
         }
@@ -73,6 +77,7 @@ impl Chip {
             Chip::PaidTimes(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.title_with_payments(payments)),
             Chip::PaidUpTo(payments) => ("twice oc-long", TickOutcome::paid_up_to(payments)),
             Chip::NextSkipped => ("skips", "Skips next".to_owned()),
+            Chip::Gap => (TickOutcome::Never.name(), "Long gap".to_owned()),
             Chip::Inconclusive => ("unsure", "Inconclusive".to_owned()),
             Chip::PromiseBroken => ("broken", "Promise broken".to_owned()),
             Chip::Passed => ("kept", "Passed".to_owned()),

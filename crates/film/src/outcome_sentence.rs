@@ -111,8 +111,11 @@ impl OutcomeExplainer<'_> {
         let resumed = frames.iter().find(|frame| frame.shows(FrameChange::Resumed, name));
         match resumed {
             Some(frame) => frame.store.is_held_by(name) || !self.film.config.has_lock(),
-            // It might have, had it not crashed first.
-            None => frames.iter().any(|frame| frame.shows(FrameChange::Crashed, name) && frame.store.is_held_by(name)),
+            // It might have, had it not crashed first. An application's lock cannot be seen, so it may be held.
+            None => frames.iter().any(|frame| {
+                let may_hold = frame.store.is_held_by(name) || self.film.config.workload == WorkloadKind::Application;
+                frame.shows(FrameChange::Crashed, name) && may_hold
+            }),
         }
     }
 

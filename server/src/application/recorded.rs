@@ -144,9 +144,12 @@ pub fn unpack(bytes: &[u8]) -> io::Result<Vec<Arc<Event>>> {
 
 #[cfg(test)]
 mod tests {
+    use app::application::gallery::{GalleryGrid, GalleryResult};
     use app::lesson::pages::systems;
     use app::run::data::RunPage;
-    use app::run::presentation::{Conclusion, InitialFrame};
+    use app::run::presentation::{Conclusion, InitialFrame, OutcomeLine};
+    use app::ui::outcome::Chip;
+    use domain::outcome::TickOutcome;
     use scheduler_rules::history::History;
     use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
@@ -158,12 +161,22 @@ mod tests {
     #[test]
     fn a_tick_that_was_paid_is_not_shown_as_never_paid() {
         let grid = systems::grid(&GALLERY_APPS, None);
-        let skips_only_later = |name| {
-            let (row, column) = grid.position(name).unwrap();
-            grid.columns[column].cells[row].skips_only_later
-        };
-        assert!(skips_only_later("spring-shedlock/kill-after-effect"));
-        assert!(!skips_only_later("spring-shedlock/kill-in-job") && !skips_only_later("spring-shedlock/all-down"));
+        for (name, chip) in [
+            ("spring-shedlock/kill-after-effect", Chip::NextSkipped),
+            ("spring-shedlock/long-job", Chip::Tick(TickOutcome::Overlap)),
+            ("celery-redbeat/all-down", Chip::Gap),
+            ("celery-redbeat/kill-in-job", Chip::Tick(TickOutcome::Never)),
+            ("spring-shedlock/kill-in-job", Chip::Tick(TickOutcome::Never)),
+            ("spring-shedlock/all-down", Chip::Tick(TickOutcome::Never)),
+        ] {
+            assert_eq!(chip_of_cell(&grid, name), Some(chip), "{name}");
+        }
+    }
+
+    fn chip_of_cell(grid: &GalleryGrid, name: &str) -> Option<Chip> {
+        let (row, column) = grid.position(name).unwrap();
+        let GalleryResult::Current(result) = &grid.columns[column].cells[row].finding else { return None };
+        result.chip.or(Some(Chip::Tick(result.outcome.as_ref()?.outcome)))
     }
 
     #[test]
@@ -198,6 +211,7 @@ mod tests {
 
     #[test]
     fn each_run_opens_on_the_outcome_of_its_cell_which_is_good_only_if_it_passes() {
+        let grid = systems::grid(&GALLERY_APPS, None);
         for RecordedApp { name, results, runs, .. } in GALLERY_APPS.iter() {
             for &trial in runs {
                 let verdict = results.get(trial).unwrap().verdict;
@@ -211,11 +225,16 @@ mod tests {
                     unpack(packed_run(name, trial).unwrap()).unwrap().into_iter().map(Arc::unwrap_or_clone).collect();
                 let initial_frame: InitialFrame =
                     serde_json::from_str(&RunPage::new(String::new(), &log, false, false).initial_frame).unwrap();
-                let opened = match initial_frame.outcome_line.unwrap().result {
-                    Conclusion::Paid(summary) => Some(summary.outcome),
+                let OutcomeLine { result, sentence } = initial_frame.outcome_line.unwrap();
+                let opened = match result {
+                    Conclusion::Paid(summary) => Some(Chip::Tick(summary.outcome)),
+                    Conclusion::Recorded(chip) => Some(chip),
                     _ => None,
                 };
-                assert_eq!(opened, outcome, "{name} under {trial:?}");
+                assert_eq!(opened, chip_of_cell(&grid, &format!("{name}/{}", trial.name())), "{name} under {trial:?}");
+
+                let blames_pause = sentence.is_some_and(|sentence| sentence.contains("was paused"));
+                assert!(!(blames_pause && trial == Trial::KillInJob), "{name} crashed, and was not just paused");
             }
         }
     }

@@ -7,6 +7,7 @@ use domain::event::CommandName;
 use domain::strategy::{self, LockAt, StrategyInfo};
 use leptos::prelude::*;
 
+pub(crate) use self::measured::chip;
 pub use self::measured::{RecordedApp, grid};
 use crate::application::gallery::{self, GalleryGrid};
 use crate::ui::frame::IslandRoot;

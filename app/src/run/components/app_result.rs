@@ -8,6 +8,10 @@ use crate::ui::with_code;
 
 #[component]
 pub(crate) fn AppSummary(result: AppResult) -> impl IntoView {
+    if let Some(chip) = result.chip {
+        return chip.with_notes("oc-line", &result.details);
+    }
+
     match result.outcome {
         Some(summary) => outcome::with_details(&summary, &result.details),
         None if result.is_inconclusive => Chip::Inconclusive.view(),

@@ -76,6 +76,7 @@ fn first_move_hint(state: ViewState) -> &'static str {
 pub(super) fn chip(result: Conclusion, replicas: usize) -> AnyView {
     match result {
         Conclusion::Paid(summary) => outcome::summary_among(&summary, replicas),
+        Conclusion::Recorded(chip) => chip.view(),
         Conclusion::Night(night, is_passed, paid) => outcome::of_night(night, is_passed, paid),
         Conclusion::Inconclusive => Chip::Inconclusive.view(),
         Conclusion::PromiseBroken => Chip::PromiseBroken.view(),

@@ -11,6 +11,7 @@ use scheduler_rules::verdict::AppVerdict;
 
 use super::{BreachSummary, NightFinding, RunHeading, Subject};
 use crate::homework::forms::duration_label;
+use crate::lesson::pages::systems;
 use crate::run::data::AppResult;
 use crate::run::state::RunProjection;
 use crate::run::test_case;
@@ -71,12 +72,16 @@ impl RunHeading {
                 &format!("Every {} s", history.profile.period_s),
             ),
         ];
+        let mut result = AppResult::of(&verdict);
         let back_link = match log.first().map(|first| &first.kind) {
             Some(Kind::Began { tag: Some(tag), .. }) if tag == scheduler_rules::gallery::TAG => {
                 facts.push(pair("Commands and output", "Kept only around the worst strike"));
                 match RecipeVariant::all().any(|form| form.name() == name) {
                     true => pair("/lesson/guide", "Your own job"),
-                    false => pair(&format!("/systems?cell={name}/{}", history.trial.name()), "All schedulers"),
+                    false => {
+                        result.chip = systems::chip(&verdict);
+                        pair(&format!("/systems?cell={name}/{}", history.trial.name()), "All schedulers")
+                    }
                 }
             }
             _ => {
@@ -86,11 +91,14 @@ impl RunHeading {
             }
         };
         let advice = scheduler_rules::advice::remedy(&verdict, "");
+        // Such a chip can stand for another finding than the worst.
+        let headline =
+            if result.chip.is_some() { Some(verdict.findings().join(" ")) } else { verdict.sentences.first().cloned() };
         let subject = Subject::Application {
-            result: Box::new(AppResult::of(&verdict)),
+            result: Box::new(result),
             strikes: super::strikes::labels(history, &verdict),
             worst_tick_ms: verdict.worst_tick,
-            headline: verdict.sentences.first().cloned(),
+            headline,
             ticks: verdict.ticks,
         };
         RunHeading { back_link, facts, subject, advice }

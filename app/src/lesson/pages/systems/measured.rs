@@ -11,6 +11,7 @@ use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
 use crate::application::gallery::{GalleryCell, GalleryColumn, GalleryGrid, GalleryResult};
 use crate::run::data::AppResult;
+use crate::ui::outcome::Chip;
 
 const REPLICA_COUNT: usize = 2;
 const DEFAULT_CELL: &str = "spring-shedlock/kill-in-job";
@@ -62,7 +63,11 @@ impl RecordedApp {
                 (GalleryResult::NotMeasured, format!("No result is recorded for this. `{command}` measures it."))
             }
             (None, Some(recorded)) => {
-                let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
+                let mut result = AppResult {
+                    remarks: Vec::new(),
+                    chip: chip(&recorded.verdict),
+                    ..AppResult::of(&recorded.verdict)
+                };
                 let sentences = std::mem::take(&mut result.sentences);
                 caveat = difference_from_lesson(&recorded.verdict);
                 if recorded.is_outdated(trial, &self.profile) {
@@ -78,10 +83,21 @@ impl RecordedApp {
         let note = self.results.get(trial).and_then(|recorded| main_note(&recorded.verdict));
         let is_lasting =
             self.results.get(trial).is_some_and(|recorded| recorded.verdict.section(trial) == ReportSection::Lasting);
-        let skips_only_later =
-            self.results.get(trial).is_some_and(|recorded| paid_before_skips(&recorded.verdict).is_some());
-        GalleryCell { finding, note, text, caveat, is_lasting, skips_only_later, has_run: self.runs.contains(&trial) }
+        GalleryCell { finding, note, text, caveat, is_lasting, has_run: self.runs.contains(&trial) }
     }
+}
+
+/// The chip of a run that counts as "never paid", although no tick that the fault struck has stayed unpaid.
+pub(crate) fn chip(verdict: &AppVerdict) -> Option<Chip> {
+    if verdict.outcome.as_ref()?.outcome != TickOutcome::Never || verdict.has(FindingKind::Lost) {
+        return None;
+    }
+    if !verdict.has(FindingKind::Skipped) {
+        return Some(Chip::Gap);
+    }
+
+    paid_before_skips(verdict)?;
+    Some(if verdict.has(FindingKind::Overlap) { Chip::Tick(TickOutcome::Overlap) } else { Chip::NextSkipped })
 }
 
 /// What the outcome alone would hide comes first.
@@ -93,7 +109,7 @@ fn main_note(verdict: &AppVerdict) -> Option<String> {
         "a replica is gone".to_owned()
     } else if verdict.repeated_during_start && !verdict.has(FindingKind::Twice) {
         "repeat at start".to_owned()
-    } else if let Some(outcome) = paid_before_skips(verdict) {
+    } else if let (Some(Chip::NextSkipped), Some(outcome)) = (chip(verdict), paid_before_skips(verdict)) {
         format!("this tick {outcome}")
     } else if only_skips {
         TickNote::TicksSkipped.title().to_owned()
@@ -104,7 +120,7 @@ fn main_note(verdict: &AppVerdict) -> Option<String> {
     })
 }
 
-/// How the struck tick was paid, if the only harm is that ticks behind it were skipped.
+/// How the struck tick was paid, if only ticks behind it were skipped.
 fn paid_before_skips(verdict: &AppVerdict) -> Option<TickOutcome> {
     let struck = verdict.clone().nightly().outcome?.outcome;
     (struck.is_good() && verdict.has(FindingKind::Skipped)).then_some(struck)
@@ -116,8 +132,8 @@ fn difference_from_lesson(verdict: &AppVerdict) -> Option<String> {
     let worst = nightly.outcome.as_ref()?.outcome;
     if paid_before_skips(verdict).is_some() {
         return Some(format!(
-            "The tick that the fault hit was {worst}, but the following ticks were skipped, which the run counts as \
-             “never paid”. A nightly job’s ticks are too far apart for that. "
+            "The tick that the fault hit was {worst}, but the following ticks were skipped. A nightly job’s \
+             ticks are too far apart for that. "
         ));
     }
     let outcomes = |strike: Strike| {
