@@ -25,6 +25,35 @@ const VISIBLE_TICKS: usize = 8;
 const VISIBLE_ITEMS: usize = 8;
 const DAY_MS: i64 = 86_400_000;
 
+/// What the tab of a job says about its ticks.
+#[derive(Clone, Debug, PartialEq)]
+enum JobStatus {
+    Decided(Summary),
+    /// So many ticks have no outcome, and no other tick has come to harm.
+    Undecided(usize),
+}
+
+impl JobStatus {
+    /// It is normal that the latest tick has no outcome yet, but not that an earlier one has none.
+    fn of(ticks: &[TickResult], job: &str) -> Option<JobStatus> {
+        let ticks = Vec::from_iter(ticks.iter().filter(|tick| tick.slot.schedule == job));
+        let summary = Summary::of(ticks.iter().copied());
+
+        let is_behind = ticks.iter().rev().skip(1).any(|tick| tick.outcome.is_none());
+        if is_behind && summary.as_ref().is_none_or(|summary| summary.outcome.is_good()) {
+            return Some(JobStatus::Undecided(ticks.iter().filter(|tick| tick.outcome.is_none()).count()));
+        }
+        Some(JobStatus::Decided(Summary { notes: Default::default(), ..summary? }))
+    }
+
+    fn view(self) -> AnyView {
+        match self {
+            JobStatus::Decided(summary) => outcome::summary(&summary),
+            JobStatus::Undecided(count) => Chip::Inconclusive.view_with_label(crate::timeline::ticks(count, "open")),
+        }
+    }
+}
+
 /// The jobs with the worst outcomes and the one that is shown, in the order of `jobs`.
 fn worst_jobs(mut jobs: Vec<String>, ticks: &[TickResult], shown: &str) -> Vec<String> {
     let mut outcomes: BTreeMap<&str, Option<TickOutcome>> = BTreeMap::new();
@@ -65,12 +94,11 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
     });
     let tab = move |job: String| {
         let job = StoredValue::new(job);
-        let is_of_job = move |tick: &&TickResult| tick.slot.schedule == *job.read_value();
-        let summary = memo(move || state.with_ticks(|ticks| Summary::of(ticks.iter().filter(is_of_job))));
+        let status = memo(move || state.with_ticks(|ticks| JobStatus::of(ticks, &job.read_value())));
         let is_shown = move || (*state.schedule.read() == *job.read_value()).to_string();
         view! {
             <button aria-pressed=is_shown on:click=move |_| state.show_job(&job.get_value())>
-                <span>{job.get_value()}</span>{reactive(move || summary.get().map(|summary| outcome::summary(&Summary { notes: Default::default(), ..summary })))}
+                <span>{job.get_value()}</span>{reactive(move || status.get().map(JobStatus::view))}
             </button>
         }
     };
@@ -281,5 +309,24 @@ mod tests {
         let tabs = worst_jobs(jobs, &ticks, "job:25");
 
         assert_eq!(tabs[VISIBLE_ITEMS - 2..], ["job:16", "job:25", "job:39"]);
+    }
+
+    #[test]
+    fn the_tab_of_a_job_is_not_green_while_its_ticks_pile_up() {
+        let status = |outcomes: &[Option<TickOutcome>]| {
+            let tick = |(fire_ms, outcome): (i64, &Option<TickOutcome>)| TickResult {
+                slot: Slot { schedule: "job".to_owned(), fire_ms },
+                outcome: *outcome,
+                notes: Default::default(),
+                payments: Vec::new(),
+                is_over: outcome.is_some(),
+            };
+            JobStatus::of(&Vec::from_iter((0..).zip(outcomes).map(tick)), "job")
+        };
+        let decided = |outcome| Some(JobStatus::Decided(Summary::single(outcome, Default::default())));
+
+        assert_eq!(status(&[Some(TickOutcome::Once), None, None]), Some(JobStatus::Undecided(2)));
+        assert_eq!(status(&[Some(TickOutcome::Once), None]), decided(TickOutcome::Once));
+        assert_eq!(status(&[Some(TickOutcome::Twice), None, None]), decided(TickOutcome::Twice));
     }
 }
