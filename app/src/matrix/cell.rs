@@ -151,6 +151,16 @@ impl ShownCell {
         }
     }
 
+    /// Whether the cell has an outcome, but no longer the run that led to it.
+    pub fn has_deleted_run(&self) -> bool {
+        self.shown_result().is_some_and(|result| result.summary().is_some() && result.run.is_none())
+    }
+
+    /// Like [`ShownCell::needs_run`], for a lane of a race, which also needs the run itself.
+    pub fn lane_needs_run(&self) -> bool {
+        self.needs_run() || (self.has_deleted_run() && self.lack.is_none())
+    }
+
     /// What the cell says about the learner's guess.
     pub(super) fn guess_label(&self) -> Option<String> {
         let guess = self.guess?;

@@ -65,10 +65,24 @@ struct SubmissionRow {
     text: String,
     graded: Value,
     run: Option<String>,
+    /// The runs that `graded` names, and that the learner has not deleted.
+    stored_runs: Vec<String>,
     submitted_at: DateTime<Utc>,
 }
 
-from_row!(SubmissionRow: id, exercise, text, graded, run, submitted_at);
+from_row!(SubmissionRow: id, exercise, text, graded, run, stored_runs, submitted_at);
+
+/// A query for [`SubmissionRow`]s.
+macro_rules! select_submissions {
+    ($condition:literal) => {
+        concat!(
+            "select id, exercise, text, graded, run, submitted_at, \
+             array(select id from runs where id in (select jsonb_path_query(graded, '$.**.run') #>> '{}')) as stored_runs \
+             from homework_submissions ",
+            $condition
+        )
+    };
+}
 
 const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 
@@ -122,19 +136,15 @@ impl Control {
 
     /// The submissions of a learner for an exercise, newest first.
     pub async fn submissions(&self, learner: &str, exercise: &str, limit: u32) -> Result<Vec<Submission>, LabError> {
-        let rows = sqlx::query_as::<_, SubmissionRow>(
-            "select id, exercise, text, graded, run, submitted_at from homework_submissions \
-             where learner = $1 and exercise = $2 order by id desc limit $3",
-        );
+        let rows = sqlx::query_as::<_, SubmissionRow>(select_submissions!(
+            "where learner = $1 and exercise = $2 order by id desc limit $3"
+        ));
         let rows = rows.bind(learner).bind(exercise).bind(i64::from(limit)).fetch_all(self.pool()).await?;
         rows.into_iter().map(parse_submission).collect()
     }
 
     pub async fn submission(&self, learner: &str, id: i64) -> Result<Option<Submission>, LabError> {
-        let row = sqlx::query_as::<_, SubmissionRow>(
-            "select id, exercise, text, graded, run, submitted_at from homework_submissions \
-             where learner = $1 and id = $2",
-        );
+        let row = sqlx::query_as::<_, SubmissionRow>(select_submissions!("where learner = $1 and id = $2"));
         row.bind(learner).bind(id).fetch_optional(self.pool()).await?.map(parse_submission).transpose()
     }
 
@@ -194,8 +204,9 @@ pub(super) fn storable_result(graded: Graded) -> Result<String, LabError> {
 }
 
 fn parse_submission(stored: SubmissionRow) -> Result<Submission, LabError> {
-    let SubmissionRow { id, exercise, text, graded, run, submitted_at } = stored;
-    let graded: Graded = serde_json::from_value(graded).map_err(|error| LabError::Lab(error.to_string()))?;
+    let SubmissionRow { id, exercise, text, graded, run, stored_runs, submitted_at } = stored;
+    let mut graded: Graded = serde_json::from_value(graded).map_err(|error| LabError::Lab(error.to_string()))?;
+    graded.keep_runs(&stored_runs);
     Ok(Submission { id, exercise, text, graded: graded.stored_as(run), submitted_at })
 }
 

@@ -185,8 +185,8 @@ impl MatrixBoard {
         let mut cells = self.row(&self.results(learner).await?, &script, query).cells;
         cells.retain(|cell| cell.obstacle.is_none() && cell.lack.is_none());
         let lane_count = cells.len();
-        if cells.iter().any(ShownCell::needs_run) {
-            cells.retain(ShownCell::needs_run);
+        if cells.iter().any(ShownCell::lane_needs_run) {
+            cells.retain(ShownCell::lane_needs_run);
         }
         if let JobScript::Run { id, scenario } = &mut script {
             self.pin_race_scenario(id, scenario, cells.len() == lane_count);

@@ -2,7 +2,8 @@
 
 use app::run::state::RunProjection;
 use common::{data_dir, grade, lab};
-use course::homework::{Graded, exercise};
+use course::homework::{Failure, Graded, exercise};
+use domain::grading::Night;
 use server::control::Control;
 use server::control::archive::RunArchive;
 use server::control::submission::store_submission;
@@ -37,11 +38,25 @@ async fn a_failure_is_stored_as_a_run() {
 
     let control = Control::of(&lab).await.unwrap();
     assert_eq!(control.submission("ann", id).await.unwrap().unwrap().graded, stored_result);
+    let night =
+        serde_json::json!({ "night": Night::BusyLock, "is_passed": true, "finding": "", "payments": 1, "run": run });
+    let nights = vec![serde_json::from_value(night).unwrap()];
+    let with_more_runs = Failure { later: Some(vec![(**failure).clone()]), nights, ..Failure::default() };
+    let other_id =
+        control.save_submission("ann", "choose", "", Graded::Failed(Box::new(with_more_runs)), None).await.unwrap();
+    let other_runs = async || {
+        let Graded::Failed(failure) = control.submission("ann", other_id).await.unwrap().unwrap().graded else {
+            panic!()
+        };
+        [failure.nights[0].run.clone(), failure.later.unwrap()[0].run.clone()]
+    };
+    assert_eq!(other_runs().await, [Some(run.clone()), Some(run.clone())]);
     assert!(control.submission("bob", id).await.unwrap().is_none(), "the submission belongs to another learner");
     // Deleting the run keeps the submission's grade.
     archive.delete("ann", &run).await.unwrap();
     let Graded::Failed(failure) = control.submission("ann", id).await.unwrap().unwrap().graded else { panic!() };
     assert_eq!((failure.run, failure.test_case.as_str()), (None, "3"));
+    assert_eq!(other_runs().await, [None, None], "no button leads to the deleted run");
     lab.close().await;
 }
 

@@ -113,6 +113,23 @@ async fn guess_runs_at_once_and_each_setup_has_its_own_result_and_reason() {
     assert!(learner.page("/matrix").contains("2 of 3 guesses right"));
 }
 
+#[tokio::test]
+async fn a_lane_of_the_race_says_that_its_run_was_deleted() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    learner.post("/api/matrix/runs", &json!({ "cell": "none/two-at-once" }));
+    let cell = learner.measured("none/two-at-once").await;
+    let notes = || learner.page("/matrix?race=two-at-once").matches("This run was deleted").count();
+    assert_eq!(notes(), 0);
+
+    learner.ask("DELETE", &format!("/api/runs/{}", cell["run"].as_str().unwrap()), FORM, "");
+
+    assert_eq!(notes(), 1);
+
+    learner.post("/api/matrix/runs", &json!({ "race": "two-at-once" }));
+    assert!(learner.measured("none/two-at-once").await["run"].is_string(), "the race repeats it");
+}
+
 #[test]
 fn first_view_has_the_incidents_and_a_link_shows_what_it_names() {
     let lab = Served::start();

@@ -56,7 +56,8 @@ pub(super) fn more_or_fewer_link(
 /// The button that runs the shown cells without a result. While runs are unfinished, it cancels them instead.
 pub(super) fn run_or_cancel_button(state: MatrixState) -> AnyView {
     let action = state.select(|page| {
-        let has_cells_to_run = page.cells().any(|cell| cell.needs_run());
+        let has_cells_to_run =
+            page.cells().any(|cell| if page.race.is_some() { cell.lane_needs_run() } else { cell.needs_run() });
         let (name, text) = match (page.unfinished, &page.race) {
             (0, None) if has_cells_to_run => ("run-all", "Run the rest".to_owned()),
             (0, None) => return None,

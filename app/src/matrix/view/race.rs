@@ -62,8 +62,14 @@ fn describe_run(state: MatrixState, track: usize, strategy: &str) -> RunDescript
         view! { <p class="oc-notes">{takeover}{why}</p> }
     };
     let watch_alone_link = move || {
+        if shown_cell.read().has_deleted_run() {
+            return Some(
+                view! { <p class="oc-notes">"This run was deleted. Run the race to repeat it."</p> }.into_any(),
+            );
+        }
+
         let run = shown_cell.read().shown_result()?.run.clone()?;
-        Some(view! { <a href=format!("/runs/{run}")>"Watch alone"</a> })
+        Some(view! { <a href=format!("/runs/{run}")>"Watch alone"</a> }.into_any())
     };
     let result = view! {
         <div class="mx-status mx-next" data-focus-fallback=move || shown_cell.read().name.id()>{reactive(status)}</div>

@@ -218,6 +218,20 @@ impl Graded {
         }
         self
     }
+
+    /// Forgets the runs of the nights and of the later failures, unless they are among `stored`.
+    pub fn keep_runs(&mut self, stored: &[String]) {
+        let (nights, later) = match self {
+            Graded::Passed { nights, .. } => (nights, None),
+            Graded::Failed(failure) => (&mut failure.nights, failure.later.as_mut()),
+            Graded::YourError(_) | Graded::LabFailed { .. } => return,
+        };
+
+        let later_runs = later.into_iter().flatten().map(|failure| &mut failure.run);
+        for run in nights.iter_mut().map(|night| &mut night.run).chain(later_runs) {
+            run.take_if(|run| !stored.contains(run));
+        }
+    }
 }
 
 #[cfg(test)]
