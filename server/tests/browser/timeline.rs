@@ -109,3 +109,27 @@ async fn by_mouse_through_the_tab() {
     one.wait_for(".tl-pages button:last-child:not([aria-disabled])").await;
     one.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn the_notice_of_a_late_repeat_names_its_job_and_leaves_the_timeline_free() {
+    let lab = Served::start();
+    let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
+    one.to_lab(&lab).await;
+    let timers = json!({ "ticks": "on_timers", "set": { "strategy": "none", "every_s": 2 } });
+    one.fetched("/api/lab/start", "POST", &timers.to_string()).await;
+    one.to_lab(&lab).await;
+
+    one.press("Pause the next holder").await;
+    one.wait_for_text(".stage", "Resume").await;
+    let latest_tick = "return document.querySelector('.lab-tick:last-of-type span')?.textContent";
+    let paused_in = one.value("the latest tick", latest_tick).await;
+    one.until("a later tick", &format!("{latest_tick} > {paused_in}")).await;
+    one.press("Resume").await;
+    one.wait_for_text(".notices", "of settle-invoices was paid twice").await;
+
+    let is_free = "scrollTo(0, 0); const box = it => document.querySelector(it).getBoundingClientRect();
+        return box('.notices').top >= box('.tl-below').bottom";
+    one.until("the notice is below the timeline", is_free).await;
+    one.close().await;
+}

@@ -162,7 +162,8 @@ fn disabled_reason_notice(state: ViewState) -> AnyView {
     reactive(move || state.disabled_reason.get().map(explain))
 }
 
-/// On timers the stage follows the latest tick, so it would never show that an older one was paid again.
+/// On timers the stage follows the latest tick, so it would never show that an older one was paid again. The notice
+/// has one line, so that it fits below the timeline in a low window.
 fn late_repeat_notice(state: ViewState) -> AnyView {
     let dismissed_repeat = RwSignal::new(None);
     let repeat =
@@ -181,11 +182,10 @@ fn late_repeat_notice(state: ViewState) -> AnyView {
             <div class="msg-b" role="status">
                 <Icon name="oct" />
                 <p class="b">{title}</p>
-                <p>"The last payment came when the stage had already moved on to a later tick."</p>
-                <p class="row">
+                <span class="row">
                     <button class="btn btn-s" on:click=watch>"Watch that tick"</button>
                     <button class="btn btn-s" on:click=move |_| dismissed_repeat.set(repeat.get())>"Close"</button>
-                </p>
+                </span>
             </div>
         }
     };
