@@ -235,12 +235,13 @@ fn action_buttons(page: PageSignal) -> AnyView {
         move || has_next_goal() || page.read().switches.iter().all(|switch| switch.is_on || !switch.is_allowed);
     let is_finished = move || page.read().steps.last().is_some_and(|finale| finale.is_done);
     let is_not = move |fix_status| page.read().fix_status != fix_status;
+    let again_class = move || if is_not(FixStatus::Inconclusive) { "btn btn-quiet" } else { "btn btn-main" };
     let show_me_label = move || if page.read().is_change_by_show_me { "Show the next step" } else { "Show me" };
     let has_no_hint = move || (!page.read().has_more_hints).to_string();
     view! {
         <p class="fix-tools">
             <a class="btn without-scripts" href=PATH hidden=move || is_not(FixStatus::Running)>"Update the results"</a>
-            <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(FixStatus::Inconclusive)>"Run again"</button>
+            <button class=again_class name="ask" value="again" hidden=move || !is_not(FixStatus::Running)>"Run again"</button>
             <button class="btn" name="ask" value="hint" hidden=needs_no_help aria-disabled=has_no_hint>"Hint"</button>
             <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show_me_label)}</button>
             <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next_goal() on:click=|_| focus("fix-goal")>

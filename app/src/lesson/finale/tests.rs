@@ -110,8 +110,8 @@ fn the_key_alone_is_neither_a_win_nor_luck_and_has_no_lease() {
 #[test]
 fn the_minutes_are_those_of_the_text() {
     let mut lines: BTreeSet<String> = walk().into_iter().chain([running()]).flat_map(lines).collect();
-    // These buttons appear only without scripts, or after a night without a result.
-    lines.retain(|line| !["Update the results", "Run again"].contains(&line.trim()));
+    // This button appears only without scripts.
+    lines.retain(|line| line.trim() != "Update the results");
     let answers = [FinaleAnswer::SeveralNights, FinaleAnswer::PlannedTick];
     let open_question = answers.iter().flat_map(|answer| {
         let question = answer.question();
