@@ -41,8 +41,10 @@ pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (StepVerb, S
     let (kind, action) = match action {
         Action::Session(fields) => return session_step(fields, settings),
         Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => {
-            let verb = if matches!(ms, 1000 | 60_000 | 3_600_000) { "passes" } else { "pass" };
-            (StepKind::Time, format!("{} {verb}", film::span(*ms)))
+            // A case adds a millisecond to be sure that a lease is over.
+            let time = film::rounded_span(*ms);
+            let verb = if matches!(time.as_str(), "1 s" | "1 min" | "1 h") { "passes" } else { "pass" };
+            (StepKind::Time, format!("{time} {verb}"))
         }
         Action::Sql(sql) => (StepKind::Request, trace::note(sql).unwrap_or(sql).to_owned()),
         Action::Redis { command, .. } if command.starts_with("DEL") => {

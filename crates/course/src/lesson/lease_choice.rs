@@ -120,7 +120,7 @@ impl LeaseRun {
     fn slow_night(self) -> Vec<String> {
         let retry_ms = self.lease_ms().min(SLOW_JOB_MS - MINUTE_MS) + MARGIN_MS;
         let mut steps = vec![pass_time(retry_ms), RETRY_STEP.to_owned(), step_until("B", "work")];
-        steps.extend([pass_time(SLOW_JOB_MS + MARGIN_MS - retry_ms), step_until("A", "done")]);
+        steps.extend([pass_time(SLOW_JOB_MS - retry_ms), step_until("A", "done")]);
         if self.runs_out_under_slow_job() {
             steps.push(pass_time(retry_ms));
         }
