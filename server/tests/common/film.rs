@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ::film::{BankRefusal, Film, Focus, Frame};
-use domain::event::{Event, Kind};
+use domain::event::{Event, Kind, in_force};
 use domain::judge::Judge;
 use domain::outcome::{TickNote, TickResult};
 
@@ -26,7 +26,7 @@ pub fn check(log: &[Event]) -> Result<(), String> {
     }
     let job = Focus::Job(Focus::opening(log, &results).job().to_owned());
     let tick = results.first().map(|result| Focus::Tick(result.slot.clone()));
-    for event in log {
+    for event in in_force(log) {
         let Kind::FaultBegan { what, .. } = &event.kind else { continue };
         for from in tick.iter().chain([&job]) {
             let film = film(&Focus::at(log, event.seq, from))?;

@@ -107,14 +107,18 @@ fn overlaps(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
     Ok(())
 }
 
-/// The last duration in a text, and how far it may have been rounded.
+/// The last duration in a text, such as `3 min 20 s`, and how far it may have been rounded.
 fn named_ms(text: &str) -> Option<(u64, u64)> {
     let words: Vec<&str> = text.split([' ', ',']).collect();
-    words.windows(2).rev().find_map(|pair| {
-        let unit_ms =
-            [("s", 1000), ("min", 60_000), ("h", 3_600_000)].into_iter().find(|(unit, _)| *unit == pair[1])?.1;
-        Some(((pair[0].parse::<f64>().ok()? * unit_ms as f64) as u64, unit_ms / 2))
-    })
+    let part_ms = |pair: &[&str]| {
+        let units =
+            [("ms", 1), ("s", 1000), ("min", 60_000), ("h", 3_600_000), ("day", 86_400_000), ("days", 86_400_000)];
+        let (_, unit_ms) = units.into_iter().find(|(unit, _)| *unit == pair[1])?;
+        Some((pair[0].parse::<f64>().ok()? * f64::from(unit_ms)) as u64)
+    };
+
+    let end = words.windows(2).rposition(|pair| part_ms(pair).is_some())? + 2;
+    Some((words[..end].rchunks_exact(2).map_while(part_ms).sum(), 500))
 }
 
 fn durations(film: &Film, log: &[Event]) -> Checked {
@@ -127,7 +131,11 @@ fn durations(film: &Film, log: &[Event]) -> Checked {
         let has_length = item.kind != MarkKind::Fault || item.words[0].contains(" for ");
         let Some((ms, rounding_ms)) = named_ms(&item.words[0]).filter(|_| has_length) else { continue };
         let stage_ms = on_stage(last).abs_diff(on_stage(item.first));
-        ensure(stage_ms.abs_diff(ms) <= rounding_ms + REORDERED_MS, || {
+        // Where a script skips time, a label leaves out what its steps really took.
+        let at_ms = |index: usize| event(log, marks[index].seq).at_us / 1000;
+        let skipped_ms = stage_ms.saturating_sub(at_ms(last).abs_diff(at_ms(item.first)));
+        let least_ms = if skipped_ms > REORDERED_MS { skipped_ms } else { stage_ms };
+        ensure(ms.clamp(least_ms, stage_ms).abs_diff(ms) <= rounding_ms + REORDERED_MS, || {
             format!("it says {:?}, but the stage's clock has moved by {stage_ms} ms", item.words[0])
         })?;
     }

@@ -203,6 +203,7 @@ async fn a_job_that_renews_its_lease_is_late_only_if_it_waits_after_its_work() {
         let finished = run_text(&format!(
             r#"
             name = "renewed"
+            title = "A job outlasts its first lease"
             setup = {{ strategy = "pg-lease", replicas = ["A"], lease_ms = 1800000, work_ms = 3000000, renew = true }}
             step = [
                 {{ fire = {{ schedule = "settle-invoices" }} }},

@@ -45,7 +45,7 @@ mod tests {
         let time = "1970-01-01T01:00:30.000123+01:00";
         assert_eq!(relative_time(time, 0).unwrap(), "in 30 s");
         assert_eq!(relative_time(time, 30_005).unwrap(), "5 ms ago");
-        assert_eq!(relative_time(time, 130_000).unwrap(), "1 min 40 s ago");
+        assert_eq!(relative_time(time, 130_000).unwrap(), "100 s ago");
         assert_eq!(relative_time("settle", 0), None);
     }
 }

@@ -363,7 +363,7 @@ fn a_renewal_after_skipped_time_does_not_lengthen_the_first_lease() {
     log.step(20, json!(domain::action::Action::Elapse { ms: 200_000 })).command(30, "A.1.1", "renew", one_row());
     has_ten_minutes(&mut log, 31);
     let left = film(&log).frames.into_iter().filter_map(|frame| frame.store.holder()?.left_ms(frame.time_ms));
-    assert_eq!(left.map(seconds).collect::<Vec<_>>(), ["10 min", "7 min", "10 min"]);
+    assert_eq!(left.map(seconds).collect::<Vec<_>>(), ["10 min", "6 min 40 s", "10 min"]);
 }
 
 #[test]

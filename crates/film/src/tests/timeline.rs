@@ -549,7 +549,7 @@ fn an_animation_that_ends_early_keeps_nothing_of_the_ending() {
     assert_eq!((shown(paid_again - 1), shown(paid_again)), (0, 1));
     animation.end_at(paid_again - 1);
     let sent = serde_json::to_string(&animation.tracks[0].timeline).unwrap();
-    assert!(sent.contains("\"Paid\"") && !sent.contains("again"), "{sent}");
+    assert!(sent.contains("\"Paid\"") && !sent.contains("PaidAgain") && !sent.contains("\"is_again\":true"), "{sent}");
 }
 
 /// Plays one of a few moves for each triple of a move, a replica and a time.

@@ -36,16 +36,18 @@ async fn all_pages_agree_on_times_and_outcomes() {
         };
         game.receive();
         game.live.close().await;
-        println!("seed {seed}:\n  {}", game.transcript.join("\n  "));
 
         let stored = archive.log(&game.live.id()).await.unwrap().after(0);
         let log: Vec<Event> = stored.iter().map(|event| Event::clone(event)).collect();
         let listed = archive.list(game.live.owner()).await.unwrap().remove(0);
         let compared = ComparedRun::new(listed.id, &log, listed.outcome);
 
-        assert_eq!(compared.outcome, compared.state.whole_verdict().summary());
-        crate::common::film::check(&log).unwrap_or_else(|problem| panic!("{problem}"));
-        check_times(&log, &compared.state);
+        let checked = std::panic::catch_unwind(AssertUnwindSafe(|| {
+            assert_eq!(compared.outcome, compared.state.whole_verdict().summary());
+            crate::common::film::check(&log).unwrap_or_else(|problem| panic!("{problem}"));
+            check_times(&log, &compared.state);
+        }));
+        assert!(checked.is_ok(), "seed {seed}:\n  {}", game.transcript.join("\n  "));
     }
     lab.close().await;
 }
@@ -153,7 +155,13 @@ fn check_tick_time(log: &[Event], clock: &RunClock, slot: &Slot) {
     let is_first = |event: &&Event| matches!(&event.kind, Kind::SlotFired { slot: own, .. } | Kind::SlotDue { slot: own, .. } if own == slot);
     let first = in_force(log).iter().find(is_first).unwrap();
     let tick_ms = clock.tick_ms(slot);
-    assert!(clock.time_ms(first.at_us).abs_diff(tick_ms) < 10_000, "{slot} is named after another time");
+    // A skip may begin between the moment at which a timer is due and the replica's report of it.
+    let due_us = clock.log_time_us(slot.fire_ms).filter(|due_us| first.at_us.abs_diff(*due_us) < 1_000_000);
+    let is_near = |at_us| clock.time_ms(at_us).abs_diff(tick_ms) < 10_000;
+    assert!(
+        is_near(first.at_us) || due_us.is_some_and(is_near),
+        "{slot} is named {tick_ms}, but begins with {first:?}"
+    );
 
     let line = rows::log_line(first, clock);
     assert!(line.text.contains(&film::time_of_day(tick_ms)[..8]), "{line:?}");
