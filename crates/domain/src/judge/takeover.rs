@@ -18,6 +18,12 @@ pub(super) fn measure(view: &FactsView, ms_between: impl Fn(u64, u64) -> u64) ->
         let mut grants = view.grants(holder.lock.as_deref()?, at_us + 1);
         let next_grant = grants.find(|next| next.id.replica != replica);
         let granted_us = next_grant.map(|next| next.grant.at.at_us);
+        // Nobody needs to take over from a former holder.
+        let mut grants_since_own = view.grants(holder.lock.as_deref()?, holder.granted.as_ref()?.at.at_us + 1);
+        if granted_us.is_none() && grants_since_own.any(|other| other.id.replica != replica) {
+            return None;
+        }
+
         let was_released = holder
             .released()
             .is_some_and(|released| granted_us.is_some_and(|next_grant_us| released.at_us < next_grant_us));

@@ -298,9 +298,9 @@ impl RunClock {
     }
 
     fn fire(&mut self, slot: &Slot, at_us: u64) {
-        // A timer's tick can be fired again by hand.
-        let is_of_timer =
-            self.timers == Timers::Application || self.latest_timer_ticks.get(&slot.schedule) == Some(&slot.fire_ms);
+        // A timer's tick can be fired again by hand, or be retried after later ones.
+        let is_of_timer = self.timers == Timers::Application
+            || self.latest_timer_ticks.get(&slot.schedule).is_some_and(|latest_ms| slot.fire_ms <= *latest_ms);
         if is_of_timer || self.fired_ms.contains_key(&slot.fire_ms) {
             return;
         }

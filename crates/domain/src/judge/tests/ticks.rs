@@ -151,6 +151,29 @@ fn a_takeover_lasts_as_long_as_the_time_that_was_skipped() {
 }
 
 #[test]
+fn a_former_holder_that_crashes_leaves_no_takeover_open() {
+    let verdict = TestLog::running().takes(149, "B.1.1").crashes(200, "A.1.1").verdict();
+    assert_eq!(verdict.takeover_ms, []);
+}
+
+#[test]
+fn a_timers_tick_keeps_its_time_when_it_is_retried_after_the_next_one() {
+    let mut log = TestLog::default();
+    log.began("live", None, crate::setup::Setup::default());
+    for (ms, attempt, fire_ms, by_timer) in
+        [(1000, "A.1.1", 1000, true), (2000, "A.1.2", 2000, true), (2500, "A.1.3", 1000, false)]
+    {
+        log.add(
+            ms,
+            by(attempt),
+            Kind::SlotDue { attempt: id(attempt), slot: slot(fire_ms), lock: "s".to_owned(), by_timer },
+        );
+    }
+
+    assert_eq!(RunClock::of(&log.events).tick_ms(&slot(1000)), 1000);
+}
+
+#[test]
 fn a_reset_hides_no_tick() {
     let mut log = TestLog::default();
     log.takes(0, "A.1.1").pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1");
