@@ -185,7 +185,11 @@ impl FilmBuilder {
             Kind::Sent { attempt: None, .. } if self.next_call.is_some() => {
                 self.next_call.take().iter().for_each(|call| self.begin_call(call));
             }
-            Kind::Slept { ms, .. } => self.begin_frame(FrameChange::Slept(*ms), None, None),
+            Kind::Slept { ms, skipped_ms } => {
+                // The event is dated at the start of the sleep, and the clock has only made its skip by then.
+                self.current.time_ms = self.current.time_ms.saturating_add_unsigned(ms.saturating_sub(*skipped_ms));
+                self.begin_frame(FrameChange::Slept(*ms), None, None);
+            }
             Kind::Ended { .. } => self.film.is_over = true,
             Kind::Set { .. } if !self.current.ticks.is_empty() => {
                 self.begin_frame(FrameChange::SetupChanged, None, None)

@@ -337,6 +337,14 @@ fn a_lease_runs_out_while_the_machine_sleeps() {
 }
 
 #[test]
+fn the_stage_is_at_the_end_of_a_stall() {
+    let mut log = under("pg-lease");
+    log.holds(10, "A.1.1", 1).json(110, "runner", "slept", json!({ "ms": 20_000, "skipped_ms": 0 }));
+
+    assert_eq!(crate::time_of_day(film(&log).frames.last().unwrap().time_ms), "00:01:20.1");
+}
+
+#[test]
 fn timers_that_stop_are_no_new_set_up() {
     let story = |change: serde_json::Value| {
         let mut log = under("none");

@@ -184,7 +184,7 @@ pub(super) fn cell(state: SceneState, run: &SceneRunData) -> AnyView {
                 .into_any()
         }
         None => view! {
-            <span class="muted with-scripts">"not run yet"</span>
+            <span class="muted with-scripts">"no result yet"</span>
             <button class="link without-scripts" name="open" value=script>"Run it"</button>
         }
         .into_any(),

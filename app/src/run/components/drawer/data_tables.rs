@@ -22,7 +22,8 @@ pub(super) fn DataTables() -> impl IntoView {
         </div>
         <p class="foot">
             "These are the newest rows of each table. Rows written by the current event are highlighted. \
-             The done marks come from the replicas. All other values were read from the store."
+             The done marks come from the replicas. All other values were read from the store. \
+             Its clock cannot skip, so the lab moves the ends of leases back instead."
         </p>
     }
     .into_any()
