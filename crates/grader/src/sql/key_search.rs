@@ -5,6 +5,7 @@ use std::time::Duration;
 use course::homework::pay::key_search::{
     AFTER_SEARCH_SQL, BEFORE_SEARCH_SQL, Invoice, KeySearch, load_invoices_sql, unsearched_case,
 };
+use course::homework::pay::key_sources::keeps_its_bits;
 use course::homework::reason::truncated;
 use course::homework::test_case::TestCase;
 use sqlx::AssertSqlSafe;
@@ -14,7 +15,7 @@ use crate::sandbox::postgres::PostgresSandbox;
 use crate::sandbox::wire::{PostgresResponse, PostgresSession, TypedParam};
 use crate::sql_values::typed_param;
 
-/// Only a search through short keys takes more than a moment.
+/// Only a search through keys that may have lost bits takes more than a moment.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// The SQLSTATE of a statement that has timed out.
@@ -42,6 +43,12 @@ pub async fn insert_colliding_invoices(
 
 async fn find_key_collision(sandbox: &mut PostgresSandbox, statement: &str) -> Result<Option<TestCase>, String> {
     let mut session = sandbox.learner().await?;
+    if let PostgresResponse::Rows { tree, .. } = session.run_many(statement, &[params(Invoice::WithNumber(0))]).await
+        && keeps_its_bits(&tree)
+    {
+        return Ok(None);
+    }
+
     session.send_plain("set debug_print_parse = off").await;
     session.response().await;
     for mut search in KeySearch::all() {
@@ -65,8 +72,7 @@ async fn idempotency_keys(
     statement: &str,
     invoices: &[Invoice],
 ) -> Result<Option<Vec<String>>, String> {
-    let params = |invoice: &Invoice| invoice.args().iter().map(|arg| typed_param(arg, 0)).collect();
-    let calls: Vec<Vec<TypedParam>> = invoices.iter().map(params).collect();
+    let calls: Vec<Vec<TypedParam>> = invoices.iter().copied().map(params).collect();
     match session.run_many(statement, &calls).await {
         PostgresResponse::Rows { rows, .. } if rows.len() == invoices.len() => {
             Ok(rows.iter().map(|row| row.first()?.as_deref().map(truncated)).collect())
@@ -74,6 +80,10 @@ async fn idempotency_keys(
         PostgresResponse::Error(error) if error.code == TIMEOUT_SQLSTATE => Err(TOO_SLOW_MESSAGE.to_owned()),
         _ => Ok(None),
     }
+}
+
+fn params(invoice: Invoice) -> Vec<TypedParam> {
+    invoice.args().iter().map(|arg| typed_param(arg, 0)).collect()
 }
 
 async fn run_admin_sql(sandbox: &mut PostgresSandbox, sql: &str) -> Result<(), String> {

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clock_in_key::reads_clock;
+use super::key_sources::reads_clock;
 use super::reasons::Rule;
 use crate::homework::reason::{Violation, truncated};
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};

@@ -1,10 +1,11 @@
 //! Finds two invoices with the same idempotency key, if an answer's keys have too few bits.
 //!
 //! With 32 bits, it takes about 80,000 invoices until two keys are equal, and the statement needs seconds for that many.
-//! So the search goes beyond a small sample only if the keys look short. What it finds becomes an ordinary test case,
-//! which alone decides the verdict.
+//! A long key may be a short hash that was hashed again, so its length spares no key the search. Only keys that spell out
+//! the invoice, or that [keep their bits](super::key_sources::keeps_its_bits), are spared.
+//! What it finds becomes an ordinary test case, which alone decides the verdict.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::test_cases::{add_invoice, pay_invoices};
 use crate::homework::conditions::Condition;
@@ -15,11 +16,6 @@ use crate::homework::trace::without_note;
 const MAX_INVOICES: usize = 300_000;
 const SAMPLE_SIZE: usize = 128;
 const BATCH_SIZE: usize = 500;
-
-/// The search stops after its sample if the keys show at least this many bits, because it would then too often take its
-/// full time and find nothing. The invoices differ in a number of 15 digits, so a key that keeps all of it shows almost
-/// 50 bits.
-const MAX_SEARCHED_KEY_BITS: f64 = 34.0;
 
 /// The grader's statements before and after a search. Nobody reads the audit log of a search.
 pub const BEFORE_SEARCH_SQL: &str = "alter table invoice disable trigger noted";
@@ -38,6 +34,11 @@ impl Invoice {
             Invoice::WithNumber(number) => ("acme".to_owned(), number),
             Invoice::OfCustomer(number) => (format!("customer-{number}"), 7),
         }
+    }
+
+    fn is_spelled_out_in(self, key: &str) -> bool {
+        let (Invoice::WithNumber(digits) | Invoice::OfCustomer(digits)) = self;
+        key.contains(&digits.to_string())
     }
 
     /// The parameters with which the learner's statement pays this invoice.
@@ -95,7 +96,9 @@ impl KeySearch {
     pub fn next_batch(&mut self) -> Option<Vec<Invoice>> {
         let size = match self.invoices_by_key.len() {
             0 => SAMPLE_SIZE,
-            SAMPLE_SIZE if estimate_varying_bits(self.invoices_by_key.keys()) >= MAX_SEARCHED_KEY_BITS => return None,
+            SAMPLE_SIZE if self.invoices_by_key.iter().all(|(key, invoice)| invoice.is_spelled_out_in(key)) => {
+                return None;
+            }
             MAX_INVOICES.. => return None,
             _ => BATCH_SIZE,
         };
@@ -107,18 +110,6 @@ impl KeySearch {
         let earlier = self.invoices_by_key.insert(key, invoice)?;
         Some(case_with_invoices([earlier, invoice]))
     }
-}
-
-/// Estimates how many bits vary in these keys, from the characters at each position. Only the keys of the commonest
-/// length count, because a constant ending would otherwise seem to vary.
-fn estimate_varying_bits<'a>(keys: impl Iterator<Item = &'a String>) -> f64 {
-    let mut by_length: BTreeMap<usize, Vec<&[u8]>> = BTreeMap::new();
-    for key in keys {
-        by_length.entry(key.len()).or_default().push(key.as_bytes());
-    }
-    let Some((length, keys)) = by_length.into_iter().max_by_key(|(_, keys)| keys.len()) else { return 0.0 };
-    let distinct_bytes_at = |at: usize| keys.iter().map(|key| key[at]).collect::<BTreeSet<_>>().len();
-    (0..length).map(|at| (distinct_bytes_at(at) as f64).log2()).sum()
 }
 
 #[cfg(test)]
@@ -148,12 +139,12 @@ mod tests {
     fn keys_of_32_bits_are_searched_until_two_are_equal() {
         assert!(search(|number| format!("{:08x}", hash(number) as u32)).1);
         assert!(search(|number| format!("{} of the customer acme", hash(number))).1);
+        assert!(search(|number| format!("{0:016x}{0:016x}", hash(number).wrapping_mul(0x1234_5678_9abc_def1))).1);
     }
 
     #[test]
-    fn long_keys_are_only_sampled() {
+    fn keys_that_spell_out_the_invoice_are_only_sampled() {
         assert_eq!(search(|number| format!("acme/{number}")), (SAMPLE_SIZE, false));
-        assert_eq!(search(|number| format!("{number:x}")), (SAMPLE_SIZE, false));
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The exercise about idempotency keys: an invoice must be paid only once, even if its transaction is retried.
 
-mod clock_in_key;
 mod judge;
 pub mod key_search;
+pub mod key_sources;
 mod query_tree;
 mod reasons;
 mod test_cases;

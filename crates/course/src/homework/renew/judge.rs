@@ -73,6 +73,7 @@ impl LuaJudge for Model {
                 Ok(())
             }
             Some(RedisResponse::Int(0)) => Err(Violation::new(Rule::RefusedOwn, expected, reply)),
+            Some(RedisResponse::Text(_)) => Err(Violation::new(Rule::TextReply, expected, reply)),
             _ => Err(Violation::new(Rule::WrongDeadline, expected, reply)),
         }
     }

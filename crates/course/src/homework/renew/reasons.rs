@@ -15,6 +15,7 @@ pub enum Rule {
     AddedUp,
     NoRefusal,
     WrongDeadline,
+    TextReply,
     RefusedOwn,
 }
 
@@ -70,6 +71,11 @@ impl Explain for Rule {
             (_, Rule::NoRefusal) => (
                 "no refusal",
                 "The caller does not hold the lock. Return the integer 0, so that the caller stops its work.",
+            ),
+            (_, Rule::TextReply) => (
+                "not a number",
+                "Your script returned a string, but the caller needs the deadline as a number. Lua's arithmetic gives \
+                 one, so return it without tostring(…).",
             ),
             (_, Rule::WrongDeadline) => (
                 "wrong deadline",

@@ -1,4 +1,4 @@
-//! Finds out whether the first column of a statement's result is computed from the clock.
+//! Finds out how the first column of a statement's result is computed: from the clock, or in a way that may lose bits.
 //!
 //! It follows that column through the tree that the planner gets. `EXPLAIN` would not do: it has already folded
 //! `extract(year from date 'today')` into a number, and does not say which column of a `with` query is which.
@@ -14,20 +14,49 @@ const TIME_TYPE_OIDS: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
 /// of `age`, and `timeofday`.
 const OTHER_CLOCK_FUNCTION_OIDS: [usize; 3] = [1386, 2059, 274];
 
+/// The object ids of the functions whose results for two arguments are practically never equal: `md5`, the `sha` family,
+/// `hashtextextended`, `concat`, `concat_ws`, `encode`, `convert_to`, and the three behind `||`.
+const WIDE_FUNCTION_OIDS: [usize; 14] =
+    [2311, 2321, 3419, 3420, 3421, 3422, 448, 3058, 3059, 1946, 1717, 1258, 2003, 2004];
+
+/// The object ids of `text`, `bytea` and `uuid`.
+const WIDE_TYPE_OIDS: [usize; 3] = [25, 17, 2950];
+
 /// Whether the first result column depends on the clock. `tree` is the statement's parse tree as Postgres prints it.
 pub fn reads_clock(tree: &str) -> bool {
-    let Some(tree) = QueryTree::read(tree) else { return false };
-    let mut nodes_to_visit = query_column(&tree, 0, 1);
+    QueryTree::read(tree).is_some_and(|tree| any_source(&tree, is_clock))
+}
+
+/// Whether the first result column is made only by joining values and by wide hashes. A search would then find nothing.
+pub fn keeps_its_bits(tree: &str) -> bool {
+    QueryTree::read(tree).is_some_and(|tree| !any_source(&tree, may_lose_bits))
+}
+
+/// Whether any node from which the first result column gets its value is wanted.
+fn any_source(tree: &QueryTree, is_wanted: fn(&QueryTree, NodeId) -> bool) -> bool {
+    let mut nodes_to_visit = query_column(tree, 0, 1);
     let mut visited = BTreeSet::new();
     while let Some(id) = nodes_to_visit.pop() {
-        if is_clock(&tree, id) {
+        if is_wanted(tree, id) {
             return true;
         }
         if visited.insert(id) {
-            nodes_to_visit.extend(value_sources(&tree, id).unwrap_or_default());
+            nodes_to_visit.extend(value_sources(tree, id).unwrap_or_default());
         }
     }
     false
+}
+
+fn may_lose_bits(tree: &QueryTree, id: NodeId) -> bool {
+    let is_none_of = |field, oids: &[usize]| !tree.number(id, field).is_some_and(|oid| oids.contains(&oid));
+    match tree.kind(id) {
+        "TARGETENTRY" | "ALIAS" | "PARAM" | "CONST" | "ROWEXPR" | "RELABELTYPE" => false,
+        "VAR" => value_sources(tree, id).is_none(),
+        "FUNCEXPR" => is_none_of("funcid", &WIDE_FUNCTION_OIDS),
+        "OPEXPR" => is_none_of("opfuncid", &WIDE_FUNCTION_OIDS),
+        "COERCEVIAIO" => is_none_of("resulttype", &WIDE_TYPE_OIDS),
+        _ => true,
+    }
 }
 
 fn is_clock(tree: &QueryTree, id: NodeId) -> bool {
