@@ -64,6 +64,8 @@ pub enum JsonError {
     Syntax(usize),
     #[error("it is not a JSON object, which begins with `{{`")]
     NoObject,
+    #[error("it has far more values than a file of its size that Aegis writes")]
+    TooDense,
     #[error("it has other fields ({0})")]
     Fields(#[from] serde_json::Error),
 }
@@ -75,11 +77,28 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     if text.trim_start().starts_with(|c| c != '{') {
         return Err(JsonError::NoObject);
     }
+    if is_too_dense(&text) {
+        return Err(JsonError::TooDense);
+    }
+
     serde_json::from_str(&text).map_err(|error| match serde_json::from_str::<IgnoredAny>(&text) {
         Ok(_) => JsonError::Fields(error),
         Err(error) if error.is_eof() => JsonError::CutOff,
         Err(error) => JsonError::Syntax(error.line()),
     })
+}
+
+/// A parsed value takes dozens of bytes and an object hundreds, however short their text is. Our densest files have 18
+/// bytes for each value, and 94 for each object.
+fn is_too_dense(json: &str) -> bool {
+    const MIN_BYTES_PER_VALUE: usize = 10;
+    const MIN_BYTES_PER_OBJECT: usize = 50;
+    /// A smaller file may be as dense as it likes.
+    const FREE_BYTES: usize = 2 << 20;
+
+    let allowed_bytes = json.len() + FREE_BYTES;
+    let count = |character| json.matches(character).count();
+    (count(',') + count('[')) * MIN_BYTES_PER_VALUE > allowed_bytes || count('{') * MIN_BYTES_PER_OBJECT > allowed_bytes
 }
 
 #[cfg(test)]

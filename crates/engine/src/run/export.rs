@@ -30,6 +30,9 @@ const MAX_EVENTS: usize = 250_000;
 const MAX_ATTEMPTS: usize = 20_000;
 /// An application's run may be this many times as large, because each item of each tick is an attempt.
 const APPLICATION_SCALE: usize = 5;
+/// The largest real event names the thousand items of an application's tick.
+const MAX_EVENT_BYTES: usize = 2 << 20;
+const MAX_SCENARIO_BYTES: usize = 8 << 20;
 /// Longest allowed name or title, in characters.
 const MAX_TEXT_CHARS: usize = 200;
 
@@ -44,6 +47,30 @@ pub struct Export {
     /// The complete log.
     pub events: Vec<Arc<Event>>,
     pub verdict: Verdict,
+}
+
+/// The sizes of a file's parts. Parsing an event takes many times its size for a moment, so they are checked first.
+#[derive(Deserialize)]
+struct PartSizes {
+    #[serde(default)]
+    scenario: JsonSize,
+    events: Vec<JsonSize>,
+}
+
+impl PartSizes {
+    fn is_too_large(&self) -> bool {
+        self.scenario.0 > MAX_SCENARIO_BYTES || self.events.iter().any(|event| event.0 > MAX_EVENT_BYTES)
+    }
+}
+
+/// The length of a value's text, in bytes.
+#[derive(Default)]
+struct JsonSize(usize);
+
+impl<'de> Deserialize<'de> for JsonSize {
+    fn deserialize<D: serde::Deserializer<'de>>(json: D) -> Result<Self, D::Error> {
+        Ok(JsonSize(<&serde_json::value::RawValue>::deserialize(json)?.get().len()))
+    }
 }
 
 /// Why a file cannot be imported.
@@ -71,6 +98,10 @@ impl Export {
 
     /// Parses and validates an exported run, and recomputes its verdict.
     pub fn read(json: &[u8]) -> Result<Export, ImportError> {
+        if from_json(json).is_ok_and(|sizes: PartSizes| sizes.is_too_large()) {
+            return Err(ImportError::Log("an event or the scenario is larger than any that the lab writes"));
+        }
+
         let mut export: Export = match from_json(json) {
             Ok(export) => export,
             Err(error) => {
@@ -314,5 +345,19 @@ mod tests {
         assert_eq!(export.scenario.name, "start-collision");
         let certain = export.verdict.overlaps.iter().filter(|found| found.certain).count();
         assert_eq!((certain, export.verdict.most_effects()), (1, 2));
+    }
+
+    #[test]
+    fn a_file_that_would_take_far_more_memory_than_a_real_one_is_refused() {
+        let ended = || Kind::Ended { why: EndReason::Done };
+        let file = String::from_utf8(export(vec![event(1, began()), event(2, ended())])).unwrap();
+        let refusal = |item: &str, count: usize| {
+            let wide = file.replace("\"seq\":2,", &format!("\"seq\":2,\"x\":[{}0],", item.repeat(count)));
+            Export::read(wide.as_bytes()).err().map(|error| error.to_string()).unwrap_or_default()
+        };
+        assert_eq!(refusal("0,", 1000), "");
+        assert!(refusal("0,", 500_000).contains("far more values"));
+        assert!(refusal("{\"\":1000000000000},", 100_000).contains("far more values"));
+        assert!(refusal("1000000000000,", 200_000).contains("larger than any"));
     }
 }
