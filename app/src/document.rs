@@ -151,6 +151,7 @@ fn common_head() -> AnyView {
         <script src="/theme.js"></script>
         <script src="/status.js"></script>
         <script src="/translation.js"></script>
+        <script src="/draft.js"></script>
         <link rel="stylesheet" href="/pkg/aegis.css" />
         <script src="/frame.js" defer></script>
     }

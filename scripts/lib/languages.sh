@@ -137,7 +137,7 @@ check_node_types() {
 
 # The two scripts that load the program import its bindings, which exist only after a build.
 check_page_types() {
-    "$TYPESCRIPT_FOLDER/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict public/{status,translation}.js
+    "$TYPESCRIPT_FOLDER/node_modules/.bin/tsc" --noEmit --allowJs --checkJs --strict public/{draft,status,translation}.js
 }
 
 # The three lints that are left out concern the libraries' jars.
@@ -152,5 +152,5 @@ lint_javascript() {
     cp "$ROOT/scripts/lib/eslint.config.mjs" "$ESLINT_FOLDER"
     "$ESLINT_FOLDER/node_modules/.bin/eslint" --config "$ESLINT_FOLDER/eslint.config.mjs" \
         gallery/schedulers/*/*.mjs examples/*/node/*.mjs examples/tests/drivers/{,rows/}*.mjs \
-        public/{hydrate,load,status,translation}.js server/tests/browser/layout/*.js
+        public/{draft,hydrate,load,status,translation}.js server/tests/browser/layout/*.js
 }

@@ -14,16 +14,69 @@ use crate::run::test_case::StepLine;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExerciseData {
     pub task: ExerciseSpec,
-    /// The text in the editor.
-    pub text: String,
-    /// The same answer, for an exercise with a form.
-    pub form_answer: FormAnswer,
-    /// When the draft was saved, in milliseconds since the Unix epoch.
-    pub saved_ms: Option<i64>,
-    /// Whether `text` is an earlier submission or the starter code, which the learner opened in place of the draft.
-    pub hides_draft: bool,
+    pub draft: DraftState,
+    /// What the learner has opened in place of the draft.
+    pub earlier: Option<EarlierAnswer>,
     pub grading: Option<Grading>,
     pub results: ExerciseResults,
+}
+
+/// A draft may be too long to be graded, so that a learner can shorten it later.
+pub const MAX_DRAFT_BYTES: usize = 20_000;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Answer {
+    pub text: String,
+    /// The same answer, for an exercise with a form.
+    pub form: FormAnswer,
+}
+
+/// What the server has of a learner's work on one exercise.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct DraftState {
+    pub answer: Answer,
+    /// 0 before the first save.
+    pub revision: i64,
+    /// When the draft was saved, in milliseconds since the Unix epoch.
+    pub saved_ms: Option<i64>,
+    /// The newest one comes first.
+    pub replaced: Vec<ReplacedLine>,
+    pub submissions: u32,
+}
+
+/// The server's confirmation of a save.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SavedDraft {
+    pub revision: i64,
+    pub saved_ms: i64,
+}
+
+/// A text that was the draft until another tab, an earlier answer or an import replaced it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ReplacedLine {
+    /// As used in `?replaced=`.
+    pub id: i64,
+    pub date: String,
+    /// The start of its first line that the draft lacks.
+    pub excerpt: String,
+}
+
+#[cfg(feature = "ssr")]
+impl ReplacedLine {
+    pub fn new(id: i64, at_ms: i64, text: &str, draft: &str) -> ReplacedLine {
+        const MAX_EXCERPT_CHARS: usize = 60;
+        let own_line = text.lines().find(|line| !draft.contains(line)).unwrap_or_default();
+        let excerpt = own_line.trim().chars().take(MAX_EXCERPT_CHARS).collect();
+        ReplacedLine { id, date: crate::ui::words::date(at_ms), excerpt }
+    }
+}
+
+/// An attempt, a replaced draft or the starter code. It is read-only.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct EarlierAnswer {
+    /// Such as "attempt 3".
+    pub name: String,
+    pub answer: Answer,
 }
 
 /// The parts of an exercise that are the same for every learner.
@@ -42,7 +95,6 @@ pub struct ExerciseSpec {
     /// Whether all grading checks run at once instead of in order.
     pub checks_together: bool,
     pub hints: Vec<String>,
-    pub starter: String,
     /// The file extension of the exercise's language.
     pub extension: String,
     pub max_bytes: usize,

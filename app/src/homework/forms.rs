@@ -13,8 +13,18 @@ use scenario::read::problems::Problems;
 use serde_json::json;
 
 use super::content::ExerciseText;
-use super::data::{AnswerKind, SelectField, StagePart, StoryForm};
+use super::data::{Answer, AnswerKind, SelectField, StagePart, StoryForm};
 use super::form_answer::FormAnswer;
+
+/// A text as its page shows it.
+pub fn answer(exercise: &Exercise, text: &str) -> Answer {
+    // The starter's moves only show what a file looks like. On the stage, the learner makes their own.
+    let is_unplayed = exercise.language == Language::Moves && text == exercise.starter;
+    match parse_answer(exercise, if is_unplayed { "" } else { text }) {
+        Some(form) => Answer { text: form.text(), form },
+        None => Answer { text: text.to_owned(), form: FormAnswer::default() },
+    }
+}
 
 /// The parts (puzzles) of the exercise `break` that apply to this answer.
 fn break_parts(answer: &str) -> &'static [BreakPart] {

@@ -11,12 +11,14 @@
 //! | [`data`] | what the page of an exercise shows |
 //! | `view` | the components of that page |
 //! | `session` | that page's state in the browser, and its requests |
+//! | `draft` | saves the answer, and follows other tabs |
 //! | `indent` | the editor's text functions |
 //! | `forms`, [`form_answer`] | the forms of `choose`, `break` and `your-lock` (server only), and what is filled into them |
 
 #[cfg(feature = "ssr")]
 pub mod content;
 pub mod data;
+mod draft;
 pub mod form_answer;
 #[cfg(feature = "ssr")]
 pub mod forms;

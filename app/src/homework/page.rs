@@ -1,10 +1,13 @@
 //! Prepares the data of an exercise's page from the exercise and the learner's submissions.
 
-use course::homework::{EXERCISES, Exercise, Language};
+use course::homework::{EXERCISES, Exercise};
 use leptos::prelude::*;
 
 use super::content::ExerciseText;
-use super::data::{AttemptLine, ExerciseData, ExerciseLink, ExerciseResults, ExerciseSpec, Grading, Solution};
+use super::data::{
+    Answer, AttemptLine, DraftState, EarlierAnswer, ExerciseData, ExerciseLink, ExerciseResults, ExerciseSpec, Grading,
+    Solution,
+};
 use super::list::step_link;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::ExerciseView;
@@ -20,12 +23,9 @@ pub struct ExercisePage {
     pub exercise: &'static Exercise,
     /// The learner's progress with all exercises.
     pub progress: HomeworkProgress,
-    /// The text in the editor.
-    pub text: String,
-    /// When the draft was saved, in milliseconds since the Unix epoch.
-    pub saved_ms: Option<i64>,
-    /// Whether `text` is an earlier submission or the starter code, which the learner opened in place of the draft.
-    pub hides_draft: bool,
+    pub draft: DraftState,
+    /// What the learner has opened in place of the draft.
+    pub earlier: Option<EarlierAnswer>,
     /// The submission whose result is shown.
     pub shown: Option<SubmissionView>,
     /// All submissions, newest first.
@@ -72,21 +72,20 @@ impl ExercisePage {
         }
     }
 
+    /// What the editor or the form shows.
+    pub(super) fn answer(&self) -> &Answer {
+        self.earlier.as_ref().map_or(&self.draft.answer, |earlier| &earlier.answer)
+    }
+
     fn data(&self) -> ExerciseData {
-        // The starter's moves only show what a file looks like. On the stage, the learner makes their own.
-        let is_unplayed =
-            self.exercise.language == Language::Moves && self.text == self.exercise.starter && self.shown.is_none();
-        let form_answer = forms::parse_answer(self.exercise, if is_unplayed { "" } else { &self.text });
         ExerciseData {
             task: exercise_spec(
                 self.exercise,
                 ExerciseText::of(self.exercise.slug).unwrap_or(&ExerciseText::default()),
-                &self.text,
+                &self.answer().text,
             ),
-            text: form_answer.as_ref().map_or_else(|| self.text.clone(), |form_answer| form_answer.text()),
-            form_answer: form_answer.unwrap_or_default(),
-            saved_ms: self.saved_ms,
-            hides_draft: self.hides_draft,
+            draft: self.draft.clone(),
+            earlier: self.earlier.clone(),
             grading: self.grading.clone(),
             results: self.results(),
         }
@@ -103,7 +102,6 @@ fn exercise_spec(exercise: &Exercise, text: &ExerciseText, answer: &str) -> Exer
         checks: forms::checks(exercise, answer),
         checks_together: text.checks_run_together,
         hints: exercise.hints.map(str::to_owned).into(),
-        starter: exercise.starter.to_owned(),
         extension: exercise.language.extension().to_owned(),
         max_bytes: exercise.language.max_bytes(),
     }

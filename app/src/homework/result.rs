@@ -177,7 +177,7 @@ fn test_case_title(failure: &Failure) -> String {
 
 /// The index of the failed check among those of the page.
 fn failed_check_index(page: &ExercisePage, failure: &Failure) -> Option<usize> {
-    let checks = forms::checks(page.exercise, &page.text);
+    let checks = forms::checks(page.exercise, &page.answer().text);
     checks.iter().position(|(key, _)| belongs_to(&failure.test_case, key) || failure.reason == *key)
 }
 

@@ -1,35 +1,27 @@
-//! The state of an exercise's page in the browser. Saves the draft, submits it, and follows the grading.
+//! The state of an exercise's page in the browser. Submits the answer, and follows the grading.
 
 use domain::strategy::your_lock::Script;
 use leptos::prelude::*;
 use leptos::task::{spawn_local, tick};
-use wasm_bindgen::{JsCast, JsValue};
+use wasm_bindgen::JsCast;
 
-use super::data::{AnswerKind, ExerciseData, ExerciseResults, ExerciseSpec, Grading};
-use super::form_answer::FormAnswer;
+use super::data::{ExerciseData, ExerciseResults, ExerciseSpec, Grading};
+use super::draft::Draft;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::{is_narrow, reveal, sleep};
 use crate::ui::memo;
 
-const SAVE_DELAY_MS: i32 = 500;
 const POLL_MS: i32 = 200;
 const RETRY_MS: i32 = 2000;
 
 #[derive(Clone, Copy)]
 pub(super) struct ExerciseSession {
     pub task: StoredValue<ExerciseSpec>,
-    /// A copy of the editor's text. It is never written back to the editor, because that would clear the browser's undo
-    /// history.
-    pub text: RwSignal<String>,
-    /// The same answer as `text`, for an exercise with a form.
-    pub form_answer: RwSignal<FormAnswer>,
-    /// When the draft was saved, in milliseconds since the Unix epoch. `None` while it has unsaved changes.
-    pub saved_ms: RwSignal<Option<i64>>,
-    /// Whether the answer is an earlier submission or the starter code, and has not replaced the draft yet.
-    pub hides_draft: RwSignal<bool>,
-    pub save_error: RwSignal<Option<String>>,
+    pub draft: Draft,
+    /// The name of the answer that the page shows in place of the draft.
+    pub earlier_name: StoredValue<Option<String>>,
     pub grading_error: RwSignal<Option<String>>,
     pub grading: RwSignal<Option<Grading>>,
     pub is_grading: Memo<bool>,
@@ -38,27 +30,62 @@ pub(super) struct ExerciseSession {
     pub results: RwSignal<ExerciseResults>,
     /// Whether the displayed result is for a different text than the one in the editor.
     pub is_outdated: Memo<bool>,
-    is_saving: StoredValue<bool>,
 }
 
 impl ExerciseSession {
     pub fn new(data: ExerciseData) -> ExerciseSession {
-        let (text, results, grading) =
-            (RwSignal::new(data.text), RwSignal::new(data.results), RwSignal::new(data.grading));
+        let draft = Draft::new(&data);
+        let (text, results, grading) = (draft.text, RwSignal::new(data.results), RwSignal::new(data.grading));
         ExerciseSession {
             task: StoredValue::new(data.task),
-            text,
-            form_answer: RwSignal::new(data.form_answer),
-            saved_ms: RwSignal::new(data.saved_ms),
-            hides_draft: RwSignal::new(data.hides_draft),
-            save_error: RwSignal::new(None),
+            draft,
+            earlier_name: StoredValue::new(data.earlier.map(|earlier| earlier.name)),
             grading_error: RwSignal::new(None),
             grading,
             is_grading: memo(move || grading.read().is_some()),
             is_interrupted: RwSignal::new(false),
             results,
             is_outdated: memo(move || results.read().shown.as_ref().is_some_and(|shown| shown.text != *text.read())),
-            is_saving: StoredValue::new(false),
+        }
+    }
+
+    /// Starts what the page does by itself in the browser.
+    pub fn connect(self) {
+        Effect::new(move |_| {
+            spawn_local(self.draft.start());
+            if self.is_grading.get_untracked() {
+                spawn_local(self.resume_grading());
+            }
+            // Only another tab changes the storage. Another browser, or a page in the history, gets no such event.
+            for event in ["storage", "focus", "pageshow"] {
+                let listener = window_event_listener_untyped(event, move |_| self.draft.refresh());
+                on_cleanup(move || listener.remove());
+            }
+        });
+
+        // What kept an answer from being graded may be over after an edit, or once the server is back.
+        let is_offline = memo(move || self.draft.is_offline.get());
+        Effect::new(move |_| {
+            self.draft.text.track();
+            if !is_offline.get() {
+                self.grading_error.set(None);
+            }
+        });
+
+        Effect::new(move |_| {
+            let known_count = self.results.read_untracked().attempts.first().map_or(0, |attempt| attempt.number);
+            if self.draft.submissions.get() > known_count && !self.draft.is_read_only {
+                spawn_local(self.show_result_of_other_tab());
+            }
+        });
+    }
+
+    async fn show_result_of_other_tab(self) {
+        if let Ok(results) = self.fetch_results().await
+            && !self.is_grading.get_untracked()
+        {
+            self.results.set(results);
+            self.is_interrupted.set(false);
         }
     }
 
@@ -80,146 +107,28 @@ impl ExerciseSession {
     }
 
     /// The server refuses a huge text before it knows the exercise, and would name another limit.
-    async fn send(self, method: &'static str, route: &str, text: &str) -> Result<(), Notice> {
-        let max = self.task.read_value().max_bytes;
+    async fn start_grading(self) -> Result<(), Notice> {
+        let (text, max) = (self.draft.text.get_untracked(), self.task.read_value().max_bytes);
         if text.len() > max {
             let detail = format!("It has {} bytes, and this exercise allows {max}.", text.len());
             return Err(Notice { title: "The text is too long".to_owned(), detail });
         }
-        http::send(method, &self.api_path(route), RequestBody::Text(text)).await.map(drop)
-    }
-
-    fn storage_key(self) -> String {
-        format!("draft/{}", self.task.read_value().slug)
-    }
-
-    /// Holds the time at which the server confirmed the browser's copy, by the browser's clock.
-    fn saved_time_key(self) -> String {
-        format!("{}/saved", self.storage_key())
-    }
-
-    fn stored_saved_ms(self) -> Option<i64> {
-        storage()?.get_item(&self.saved_time_key()).ok()??.parse().ok()
-    }
-
-    /// The text that the learner typed last, in any tab, unless the server had it when this page was requested. In a
-    /// reload, the old page can still save its draft after the server has made the new one.
-    pub fn unsaved_draft(self) -> Option<String> {
-        // Ignore the unsaved draft if the URL has a query string, which selects the starter code or an earlier
-        // submission.
-        window().location().search().ok().filter(String::is_empty)?;
-        let requested_ms = window().performance()?.time_origin() as i64;
-        if self.stored_saved_ms().is_some_and(|saved_ms| saved_ms < requested_ms) {
-            return None;
-        }
-        storage()?.get_item(&self.storage_key()).ok()?
-    }
-
-    fn keep_copy(self, text: &str) {
-        if let Some(storage) = storage()
-            && storage.set_item(&self.storage_key(), text).is_ok()
-        {
-            _ = storage.remove_item(&self.saved_time_key());
-        }
-    }
-
-    fn mark_saved(self) {
-        let now_ms = js_sys::Date::now() as i64;
-        _ = storage().map(|storage| storage.set_item(&self.saved_time_key(), &now_ms.to_string()));
-        self.saved_ms.set(Some(now_ms));
-    }
-
-    /// Records an edit. The browser keeps a copy, in case the server does not get the text in time.
-    pub fn edit(self, text: String) {
-        self.keep_copy(&text);
-        self.text.set(text);
-        self.saved_ms.set(None);
-        self.clear_query();
-        if !self.is_saving.get_value() {
-            self.is_saving.set_value(true);
-            spawn_local(self.save());
-        }
-    }
-
-    /// Records a change in the form.
-    pub fn fill(self, change: impl FnOnce(&mut FormAnswer)) {
-        self.form_answer.update(change);
-        self.edit(self.form_answer.with_untracked(FormAnswer::text));
-    }
-
-    /// Fills in the form from a draft that never reached the server, unless the learner is quicker.
-    pub async fn restore_form(self) {
-        let Some(draft) = self.unsaved_draft() else { return };
-        if let Some(restored) = self.form_of(&draft).await {
-            self.fill(|form_answer| *form_answer = restored);
-        }
-    }
-
-    /// Shows what the learner has typed in another tab, so that an edit here does not overwrite it. The other tab saves
-    /// it.
-    pub async fn follow_other_tab(self) {
-        let Some(draft) = self.unsaved_draft() else { return };
-        if draft != *self.text.read_untracked() {
-            if self.has_form() {
-                let Some(form_answer) = self.form_of(&draft).await else { return };
-                self.form_answer.set(form_answer);
-            }
-            self.text.set(draft);
-        }
-        self.saved_ms.set(self.stored_saved_ms());
-    }
-
-    pub fn has_form(self) -> bool {
-        !matches!(self.task.read_value().answer_kind, AnswerKind::Code)
-    }
-
-    /// Has the server read a draft. Returns `None` if it cannot, or if there is a newer draft by then.
-    async fn form_of(self, draft: &str) -> Option<FormAnswer> {
-        let form_answer = http::json("POST", &self.api_path("sheet"), RequestBody::Text(draft)).await.ok()?;
-        (self.unsaved_draft()? == draft).then_some(form_answer)
+        http::send("POST", &self.api_path("grading"), RequestBody::Text(&text)).await.map(drop)
     }
 
     /// Makes the moves of a run on the stage the answer to one part.
     pub async fn take_moves(self, part: String, run: String) {
         match http::json("GET", &self.api_path(&format!("played/{part}/{run}")), RequestBody::Empty).await {
-            Ok(played) => self.fill(|form_answer| form_answer.replace_parts(played)),
-            Err(notice) => self.save_error.set(Some(error_message("Your moves were not saved", &notice))),
+            Ok(played) => self.draft.fill(|form_answer| form_answer.replace_parts(played)),
+            Err(notice) => self.grading_error.set(Some(error_message("Your moves were not saved", &notice))),
         }
-    }
-
-    /// Removes the URL's query string, so that a reload shows the draft instead of the starter code or an earlier
-    /// submission.
-    fn clear_query(self) {
-        self.hides_draft.set(false);
-        if window().location().search().is_ok_and(|query| !query.is_empty()) {
-            _ = window()
-                .history()
-                .and_then(|history| history.replace_state_with_url(&JsValue::NULL, "", Some(&self.path())));
-        }
-    }
-
-    /// Saves the draft. Sends one request at a time, so that an older text cannot overwrite a newer one.
-    async fn save(self) {
-        let response = loop {
-            sleep(SAVE_DELAY_MS).await;
-            let text = self.text.get_untracked();
-            let response = self.send("PUT", "draft", &text).await;
-            if text == *self.text.read_untracked() {
-                break response;
-            }
-        };
-        if response.is_ok() {
-            self.mark_saved();
-        }
-        self.save_error.set(response.err().map(|notice| error_message("Not saved", &notice)));
-        self.is_saving.set_value(false);
     }
 
     pub fn submit(self) {
         if self.is_grading.get_untracked() {
             return;
         }
-        if self.text.read_untracked().trim().is_empty() {
+        if self.draft.text.read_untracked().trim().is_empty() {
             self.grading_error.set(Some("Your answer is empty, so there is nothing to grade yet.".to_owned()));
             return;
         }
@@ -227,22 +136,16 @@ impl ExerciseSession {
         self.grading_error.set(None);
         self.is_interrupted.set(false);
         spawn_local(async move {
-            let text = self.text.get_untracked();
-            match self.send("POST", "grading", &text).await {
-                Ok(_) => {
-                    // The server has made the text the draft, even if it was never edited here.
-                    if text == *self.text.read_untracked() {
-                        self.keep_copy(&text);
-                        self.mark_saved();
-                    }
-                    self.clear_query();
-                    self.save_error.set(None);
+            match self.start_grading().await {
+                Ok(()) => {
                     reveal("#h-result");
                     self.follow_grading(true).await;
                 }
                 Err(notice) => {
                     self.grading.set(None);
                     self.grading_error.set(Some(error_message("Not graded", &notice)));
+                    // This finds out when the server is back.
+                    self.draft.refresh();
                 }
             }
         });
@@ -262,7 +165,7 @@ impl ExerciseSession {
 
     /// Shows the progress until the grading ends, and then the result.
     async fn follow_grading(self, expects_new_attempt: bool) {
-        let submitted = self.text.get_untracked();
+        let submitted = self.draft.text.get_untracked();
         let mut results = loop {
             match self.wait_for_results().await {
                 Ok(results) => break results,
@@ -281,8 +184,9 @@ impl ExerciseSession {
         let story = results.story_to_show(&self.results.read_untracked());
         self.results.set(results);
         self.grading.set(None);
+        Draft::notify_other_tabs();
         // Do not take the focus from a learner who has continued typing.
-        if submitted == *self.text.read_untracked() {
+        if submitted == *self.draft.text.read_untracked() {
             tick().await;
             focus_result(self.results.read_untracked().shown.as_ref().and_then(|shown| shown.error_script));
             if let Some(index) = story {
@@ -301,6 +205,10 @@ impl ExerciseSession {
             self.grading_error.set(None);
             sleep(POLL_MS).await;
         }
+        self.fetch_results().await
+    }
+
+    async fn fetch_results(self) -> Result<ExerciseResults, Notice> {
         http::json("GET", &self.api_path("results"), RequestBody::Empty).await
     }
 }
@@ -326,11 +234,6 @@ fn focus_result(script: Option<Script>) {
     }
 }
 
-/// Returns the browser's local storage, or `None` if it is disabled.
-fn storage() -> Option<web_sys::Storage> {
-    window().local_storage().ok()?
-}
-
-fn error_message(consequence: &str, notice: &Notice) -> String {
+pub(super) fn error_message(consequence: &str, notice: &Notice) -> String {
     format!("{consequence}. {}. {}", notice.title, notice.detail)
 }

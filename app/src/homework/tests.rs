@@ -3,6 +3,7 @@
 use course::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 
 use super::content::{self, ExerciseText};
+use super::data::{Answer, DraftState};
 use super::data::{Grading, RunningSchedule};
 use super::page::{self, ExercisePage};
 use super::state::{BestPass, ExerciseProgress, HomeworkProgress, SubmissionView};
@@ -17,9 +18,8 @@ fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
     ExercisePage {
         exercise,
         progress: HomeworkProgress { exercises: [(slug.to_owned(), exercise_progress)].into() },
-        text: text.to_owned(),
-        saved_ms: None,
-        hides_draft: false,
+        draft: DraftState { answer: super::forms::answer(exercise, text), ..DraftState::default() },
+        earlier: None,
         attempts: shown.clone().into_iter().collect(),
         shown,
         steps: Vec::new(),
@@ -135,7 +135,16 @@ fn the_list_shows_the_progress() {
 fn a_result_says_when_it_is_for_another_text() {
     let page = shown("release", "return 1", Some(Graded::passed(1)));
     assert!(!render(&page).contains("for an earlier version"));
-    assert!(render(&ExercisePage { text: "return 2".to_owned(), ..page }).contains("for an earlier version"));
+    assert!(
+        render(&ExercisePage {
+            draft: DraftState {
+                answer: Answer { text: "return 2".to_owned(), ..Answer::default() },
+                ..DraftState::default()
+            },
+            ..page
+        })
+        .contains("for an earlier version")
+    );
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub(crate) mod frame;
 pub(crate) mod highlight;
 pub mod html;
 pub(crate) mod icons;
-pub(crate) mod import;
+pub mod import;
 pub(crate) mod keyed;
 #[cfg(feature = "ssr")]
 pub mod markup;

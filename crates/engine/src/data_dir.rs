@@ -28,6 +28,8 @@ const LOCK_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long to wait for a crashed lab's leftover processes to exit after they are killed.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The folder of the control plane's Postgres.
+pub const CONTROL: &str = "control";
 const LOCK_FILE: &str = "lock";
 /// The file that lists the pid, start time and program of each process that a lab started.
 pub(crate) const PROCESSES: &str = "processes";
@@ -84,7 +86,7 @@ impl DataDir {
     }
 
     pub fn control(&self) -> PathBuf {
-        self.root.join("control")
+        self.root.join(CONTROL)
     }
 
     /// Creates a folder with mode 0700. If stores run as another user, the mode is 0755, so that they can enter it.
@@ -132,7 +134,7 @@ impl DataDir {
         let labs = self.labs();
         let entries = fs::read_dir(&labs).map_err(|error| LabError::DataDir { path: labs.clone(), error })?;
         for folder in entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_dir()) {
-            if !has_generated_name(&folder, "", 8) || !folder.join(LOCK_FILE).is_file() {
+            if !has_generated_name(&folder, "", 8) || !(folder.join(LOCK_FILE).is_file() || has_only_arenas(&folder)) {
                 tracing::warn!(folder = %folder.display(), "this is not the folder of a lab, so it is left alone");
                 continue;
             }
@@ -155,6 +157,14 @@ impl DataDir {
         }
         Ok(())
     }
+}
+
+/// A store that was still starting while its lab closed can bring the lab's folder back, without the lock.
+fn has_only_arenas(folder: &Path) -> bool {
+    let entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
+    let is_arena =
+        |entry: &fs::DirEntry| entry.path().is_dir() && entry.file_name().to_string_lossy().parse::<u64>().is_ok();
+    !entries.is_empty() && entries.iter().all(is_arena)
 }
 
 /// Tries to lock a folder. Returns `None` if another process holds the lock.

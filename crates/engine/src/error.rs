@@ -16,9 +16,7 @@ pub enum LabError {
     /// A setting is invalid. The text names the setting and what to do.
     #[error("{0}")]
     Config(String),
-    #[error(
-        "{path} cannot be used for the lab's data: {error}. Choose another folder with --data-dir or AEGIS_DATA_DIR"
-    )]
+    #[error("{}", unusable_folder_message(path, error))]
     DataDir { path: PathBuf, error: io::Error },
     /// Another process has kept a folder locked for longer than the time limit.
     #[error("{path} is in use by another lab. Stop that lab, or choose another folder with --data-dir")]
@@ -67,7 +65,7 @@ pub enum LabError {
 
 impl LabError {
     /// Names the disk of `folder` if it is short of space, and this is an error that it can have caused.
-    pub(crate) fn or_full_disk(self, folder: &Path) -> LabError {
+    pub fn or_full_disk(self, folder: &Path) -> LabError {
         let may_be_disk = matches!(
             self,
             LabError::Store(
@@ -81,6 +79,16 @@ impl LabError {
             self
         }
     }
+}
+
+fn unusable_folder_message(path: &Path, error: &io::Error) -> String {
+    let path = path.display();
+    if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
+        return disk::full_because(&format!("{path}: {error}"));
+    }
+    format!(
+        "{path} cannot be used for the lab's data: {error}. Choose another folder with --data-dir or AEGIS_DATA_DIR"
+    )
 }
 
 impl From<MissingCapability> for LabError {
@@ -101,6 +109,12 @@ impl From<WardenError> for LabError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_folder_on_a_full_disk_names_the_disk() {
+        let error = LabError::DataDir { path: "labs".into(), error: io::ErrorKind::StorageFull.into() };
+        assert!(error.to_string().contains("is full (labs: ") && error.to_string().contains("Free some space"));
+    }
 
     #[test]
     fn a_write_that_found_no_space_names_the_disk_even_if_there_is_room_again() {

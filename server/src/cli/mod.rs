@@ -13,6 +13,7 @@ mod lock_test;
 mod log_levels;
 mod log_repeats;
 mod matrix;
+mod progress;
 mod run;
 pub mod run_report;
 mod schedule;
@@ -70,6 +71,8 @@ enum Command {
     App(app::Command),
     /// Grade an answer to a homework exercise.
     Grade(grade::Args),
+    /// List the learners of this lab, or write the progress file of one.
+    Progress(progress::Args),
     /// Check this machine: what the lab needs, what is missing, and how to install it.
     Doctor(doctor::Args),
     /// Internal: the parent process of every store and replica. Started by the lab.
@@ -124,6 +127,7 @@ pub fn main(version: &'static str) -> ExitCode {
         Command::Cases(args) => cases::main(&args),
         Command::Matrix(args) => matrix::main(args),
         Command::Grade(args) => grade::main(args),
+        Command::Progress(args) => progress::main(args),
         Command::Doctor(args) => doctor::main(args, version),
         Command::Lock(command) => lock::main(command),
         Command::App(command) => app::main(command),

@@ -173,7 +173,7 @@ async fn serve_lab(
     let address = listener.local_addr()?;
     // Start the control plane's database now, so that the first request does not wait for it. This also makes a second
     // `aegis serve` on the same data folder fail immediately.
-    output::error(Control::of(lab).await?.place());
+    output::error(Control::of(lab).await.map_err(|error| error.or_full_disk(lab.data_dir().root()))?.place());
     let archive = RunArchive::new(lab.clone());
     let sessions = Arc::new(sessions(archive.clone()));
     sessions.recover().await;
@@ -181,6 +181,7 @@ async fn serve_lab(
     let board = Arc::new(MatrixBoard::new(lab.clone(), archive.clone(), sessions.clone(), matrix_queue.clone()));
     let tutor = Tutor::new(lab.clone(), archive.clone(), sessions.clone());
     let application = application.map(|application| AppResultsTable::new(lab.clone(), archive.clone(), application));
+    let submissions = Arc::new(homework::Submissions::new(lab.clone()));
     if let Some(problem) = site.problem() {
         output::error(problem);
     }
@@ -195,8 +196,10 @@ async fn serve_lab(
         tutor: tutor.clone(),
         finale: Finale::new(tutor.clone()),
         lock_times: LockTimes::new(tutor.clone()),
-        homework: Arc::new(homework::Submissions::new(lab.clone())),
-        site: site.open(lab.new_folder())?,
+        homework: submissions.clone(),
+        site: site
+            .open(lab.new_folder())
+            .map_err(|error| LabError::DataDir { path: lab.data_dir().root().into(), error })?,
         shutdown: shutdown.clone(),
         metrics: Arc::new(metrics::Metrics::new()),
         streams: sse::Streams::default(),
@@ -225,7 +228,7 @@ async fn serve_lab(
     }
     lab.finish_or_kill(async {
         let application = OptionFuture::from(application.as_deref().map(AppResultsTable::close));
-        tokio::join!(sessions.close_all(), matrix_queue.close(), tutor.close(), application);
+        tokio::join!(sessions.close_all(), matrix_queue.close(), tutor.close(), submissions.close(), application);
     })
     .await;
     Ok(())

@@ -165,6 +165,22 @@ impl PrivatePostgres {
     }
 }
 
+/// How to reach the cluster, if a server has it open.
+pub(super) fn of_running_server(files: &ClusterFolder) -> Result<Option<PgConnectOptions>, LabError> {
+    if try_lock(files.root.parent().unwrap_or(&files.root))?.is_some() {
+        return Ok(None);
+    }
+
+    let root = std::path::absolute(&files.root).unwrap_or_else(|_| files.root.clone());
+    let cluster = Cluster {
+        data: files.data(),
+        sockets: sockets::temporary_folder(&root).unwrap_or_else(|| root.clone()),
+        log: root.join("log"),
+        password: files.password().unwrap_or_default(),
+    };
+    Ok(Some(cluster.superuser(DATABASE)))
+}
+
 fn new_password() -> String {
     format!("{:032x}", rand::random::<u128>())
 }

@@ -20,7 +20,11 @@ pub(crate) struct ClusterFolder {
 
 impl ClusterFolder {
     pub(crate) fn of(data_dir: &DataDir) -> ClusterFolder {
-        ClusterFolder { root: data_dir.control().join("cluster") }
+        ClusterFolder::in_data_folder(data_dir.root())
+    }
+
+    pub(super) fn in_data_folder(folder: &Path) -> ClusterFolder {
+        ClusterFolder { root: folder.join(engine::data_dir::CONTROL).join("cluster") }
     }
 
     pub(super) fn data(&self) -> PathBuf {

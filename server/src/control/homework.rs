@@ -1,4 +1,4 @@
-//! Stores homework drafts, submissions and grading results. When a submission fails a test case, the event log of that
+//! Stores homework submissions and grading results. When a submission fails a test case, the event log of that
 //! test is stored as a run.
 
 use chrono::{DateTime, Utc};
@@ -7,20 +7,10 @@ use engine::error::LabError;
 use serde_json::Value;
 
 use super::Control;
-
-/// The last saved draft of an exercise.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Draft {
-    pub exercise: String,
-    pub text: String,
-    pub saved_at: DateTime<Utc>,
-}
-
-from_row!(Draft: exercise, text, saved_at);
+use super::learners::TOUCH_LEARNER;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Submission {
-    /// Newer submissions have greater ids.
     pub id: i64,
     pub exercise: String,
     pub text: String,
@@ -54,10 +44,9 @@ pub struct FinalAnswer {
     pub exercise: String,
     pub text: String,
     pub is_passed: bool,
-    pub submitted_at: DateTime<Utc>,
 }
 
-from_row!(FinalAnswer: exercise, text, is_passed, submitted_at);
+from_row!(FinalAnswer: exercise, text, is_passed);
 
 struct SubmissionRow {
     id: i64,
@@ -84,29 +73,7 @@ macro_rules! select_submissions {
     };
 }
 
-const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
-
 impl Control {
-    /// Save a draft, replacing the previous one.
-    pub async fn save_draft(&self, learner: &str, exercise: &str, text: &str) -> Result<(), LabError> {
-        sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
-        sqlx::query(
-            "insert into homework_drafts (learner, exercise, text) values ($1, $2, $3) \
-             on conflict (learner, exercise) do update set text = excluded.text, saved_at = now()",
-        )
-        .bind(learner)
-        .bind(exercise)
-        .bind(without_nul(text))
-        .execute(self.pool())
-        .await?;
-        Ok(())
-    }
-
-    pub async fn draft(&self, learner: &str, exercise: &str) -> Result<Option<Draft>, LabError> {
-        let draft = "select exercise, text, saved_at from homework_drafts where learner = $1 and exercise = $2";
-        Ok(sqlx::query_as(draft).bind(learner).bind(exercise).fetch_optional(self.pool()).await?)
-    }
-
     /// Store a submission with its result, and return its id. `run` is the id of the run that contains the event log
     /// of a failure. Save that run first. If the learner has deleted it, the submission gets none.
     pub async fn save_submission(
@@ -125,7 +92,7 @@ impl Control {
         )
         .bind(learner)
         .bind(exercise)
-        .bind(without_nul(text))
+        .bind(text)
         .bind(result)
         .bind(storable_result(graded)?)
         .bind(run)
@@ -137,10 +104,17 @@ impl Control {
     /// The submissions of a learner for an exercise, newest first.
     pub async fn submissions(&self, learner: &str, exercise: &str, limit: u32) -> Result<Vec<Submission>, LabError> {
         let rows = sqlx::query_as::<_, SubmissionRow>(select_submissions!(
-            "where learner = $1 and exercise = $2 order by id desc limit $3"
+            "where learner = $1 and exercise = $2 order by submitted_at desc, id desc limit $3"
         ));
         let rows = rows.bind(learner).bind(exercise).bind(i64::from(limit)).fetch_all(self.pool()).await?;
         rows.into_iter().map(parse_submission).collect()
+    }
+
+    pub async fn submission_count(&self, learner: &str, exercise: &str) -> Result<u32, LabError> {
+        let query =
+            sqlx::query_scalar("select count(*) from homework_submissions where learner = $1 and exercise = $2");
+        let count: i64 = query.bind(learner).bind(exercise).fetch_one(self.pool()).await?;
+        Ok(count.try_into().unwrap_or(u32::MAX))
     }
 
     pub async fn submission(&self, learner: &str, id: i64) -> Result<Option<Submission>, LabError> {
@@ -152,7 +126,8 @@ impl Control {
     pub async fn submitted_text(&self, learner: &str, exercise: &str, number: u32) -> Result<Option<String>, LabError> {
         let Some(offset) = number.checked_sub(1) else { return Ok(None) };
         let text = sqlx::query_scalar(
-            "select text from homework_submissions where learner = $1 and exercise = $2 order by id offset $3 limit 1",
+            "select text from homework_submissions where learner = $1 and exercise = $2 \
+             order by submitted_at, id offset $3 limit 1",
         );
         Ok(text.bind(learner).bind(exercise).bind(i64::from(offset)).fetch_optional(self.pool()).await?)
     }
@@ -160,7 +135,7 @@ impl Control {
     /// For each exercise, the latest submission that has passed, or else the latest one.
     pub async fn final_answers(&self, learner: &str) -> Result<Vec<FinalAnswer>, LabError> {
         let answers = sqlx::query_as(
-            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, submitted_at \
+            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed \
              from homework_submissions where learner = $1 order by exercise, is_passed desc, submitted_at desc",
         );
         Ok(answers.bind(learner).fetch_all(self.pool()).await?)
@@ -170,12 +145,12 @@ impl Control {
     pub async fn homework(&self, learner: &str) -> Result<Vec<ExerciseSummary>, LabError> {
         Ok(sqlx::query_as(
             "with numbered as ( \
-                 select *, row_number() over (partition by exercise order by id) as number \
+                 select *, row_number() over (partition by exercise order by submitted_at, id) as number \
                  from homework_submissions where learner = $1 \
              ), \
              top as ( \
                  select distinct on (exercise) exercise, number as best, (graded->>'schedules')::int as schedules, score \
-                 from numbered where result = 'passed' order by exercise, score nulls last, id \
+                 from numbered where result = 'passed' order by exercise, score nulls last, number \
              ) \
              select exercise, count(*) as submissions, \
                     count(*) filter (where result <> 'lab_failed') as attempts, \
@@ -208,10 +183,4 @@ fn parse_submission(stored: SubmissionRow) -> Result<Submission, LabError> {
     let mut graded: Graded = serde_json::from_value(graded).map_err(|error| LabError::Lab(error.to_string()))?;
     graded.keep_runs(&stored_runs);
     Ok(Submission { id, exercise, text, graded: graded.stored_as(run), submitted_at })
-}
-
-/// Replace NUL, the only character that `text` columns cannot store. Only drafts can contain it: a submission with NUL
-/// is refused.
-fn without_nul(text: &str) -> String {
-    text.replace('\0', "\u{fffd}")
 }

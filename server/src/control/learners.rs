@@ -1,18 +1,32 @@
 //! Learners and their progress.
 
+use chrono::{DateTime, Utc};
 use engine::error::LabError;
 use serde_json::Value;
 
 use super::Control;
 
+pub(super) const TOUCH_LEARNER: &str =
+    "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
+
 impl Control {
     /// Create the learner if needed, and update when they were last seen.
     pub async fn touch_learner(&self, learner: &str) -> Result<(), LabError> {
-        sqlx::query("insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()")
-            .bind(learner)
-            .execute(self.pool())
-            .await?;
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
         Ok(())
+    }
+
+    /// Notes to the minute that a learner was here. A visitor who has saved nothing gets no row.
+    pub async fn note_visit(&self, learner: &str) -> Result<(), LabError> {
+        let query =
+            sqlx::query("update learners set seen_at = now() where id = $1 and seen_at < date_trunc('minute', now())");
+        query.bind(learner).execute(self.pool()).await?;
+        Ok(())
+    }
+
+    /// The id and the last visit of each learner, the latest first.
+    pub async fn learners(&self) -> Result<Vec<(String, DateTime<Utc>)>, LabError> {
+        Ok(sqlx::query_as("select id, seen_at from learners order by seen_at desc").fetch_all(self.pool()).await?)
     }
 
     /// Returns a learner's saved progress as key-value pairs, sorted by key.

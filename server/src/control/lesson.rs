@@ -11,7 +11,7 @@ use sqlx::query::Query;
 use sqlx::{Postgres, Row};
 
 use super::Control;
-use super::homework_file::{self, SavedHomework};
+use super::learners::TOUCH_LEARNER;
 use super::matrix::CellKey;
 
 /// A learner's answer to a question.
@@ -42,8 +42,6 @@ pub struct ProofRow {
 }
 
 from_row!(ProofRow: mark, run, event, proved_at);
-
-const TOUCH_LEARNER: &str = "insert into learners (id) values ($1) on conflict (id) do update set seen_at = now()";
 
 /// Builds the query that stores a proof. An existing proof of the same goal is kept.
 pub(crate) fn insert_proof<'a>(learner: &'a str, row: &'a ProofRow) -> Query<'a, Postgres, PgArguments> {
@@ -85,7 +83,12 @@ impl Control {
 
     /// Stores proofs that only count together: all of them, or none.
     pub async fn save_proofs(&self, learner: &str, rows: &[ProofRow]) -> Result<(), LabError> {
-        self.import_progress(learner, &[], rows, &[], &SavedHomework::new()).await
+        let mut transaction = Box::pin(self.pool().begin()).await?;
+        sqlx::query(TOUCH_LEARNER).bind(learner).execute(&mut *transaction).await?;
+        for row in rows {
+            insert_proof(learner, row).execute(&mut *transaction).await?;
+        }
+        Ok(transaction.commit().await?)
     }
 
     /// The id of the latest run of this script that the server has made for all learners.
@@ -101,49 +104,6 @@ impl Control {
         let query = sqlx::query_scalar("select value from progress where learner = $1 and key = $2");
         let value: Option<Value> = query.bind(learner).bind(key).fetch_optional(self.pool()).await?;
         Ok(value.and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default())
-    }
-
-    /// Imports a progress file in one transaction, keeping existing answers and proofs. Each JSON object in `values` is
-    /// merged into the object stored under the same key. Stored fields win on conflict.
-    pub async fn import_progress(
-        &self,
-        learner: &str,
-        answers: &[AnswerRow],
-        proofs: &[ProofRow],
-        values: &[(String, Value)],
-        homework: &SavedHomework,
-    ) -> Result<(), LabError> {
-        let mut transaction = Box::pin(self.pool().begin()).await?;
-        sqlx::query(TOUCH_LEARNER).bind(learner).execute(&mut *transaction).await?;
-        for row in answers {
-            sqlx::query(
-                "insert into lesson_answers (learner, question, answer, late, said_at) values ($1, $2, $3, $4, $5) \
-                 on conflict (learner, question) do nothing",
-            )
-            .bind(learner)
-            .bind(&row.question)
-            .bind(&row.answer)
-            .bind(row.late)
-            .bind(row.said_at)
-            .execute(&mut *transaction)
-            .await?;
-        }
-        for row in proofs {
-            insert_proof(learner, row).execute(&mut *transaction).await?;
-        }
-        for (key, value) in values {
-            sqlx::query(
-                "insert into progress (learner, key, value) values ($1, $2, $3) \
-                 on conflict (learner, key) do update set value = excluded.value || progress.value, updated_at = now()",
-            )
-            .bind(learner)
-            .bind(key)
-            .bind(value)
-            .execute(&mut *transaction)
-            .await?;
-        }
-        homework_file::import(&mut transaction, learner, homework).await?;
-        Ok(transaction.commit().await?)
     }
 
     pub async fn answers(&self, learner: &str) -> Result<Vec<AnswerRow>, LabError> {

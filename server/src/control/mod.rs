@@ -7,7 +7,9 @@
 //! | [`archive`] | saves, lists and opens finished runs |
 //! | `cluster`, `cluster_folder` | the private Postgres, and its files |
 //! | `connect` | reaches the user's database, with TLS or without |
-//! | [`homework`] | drafts and submissions |
+//! | [`drafts`] | drafts, and those that were replaced |
+//! | [`homework`] | submissions |
+//! | [`homework_file`], [`progress_file`] | what a progress file takes out of the database, and adds to it |
 //! | [`learners`] | learners and progress |
 //! | [`lesson`] | answers and proofs of the lesson |
 //! | [`matrix`] | predictions and measured cells |
@@ -31,12 +33,14 @@ pub mod archive;
 mod cluster;
 pub(crate) mod cluster_folder;
 mod connect;
+pub mod drafts;
 pub mod homework;
 pub mod homework_file;
 pub mod learners;
 pub mod lesson;
 pub mod matrix;
 pub mod place;
+pub mod progress_file;
 pub mod runs;
 pub mod submission;
 pub(crate) mod verdict;
@@ -46,7 +50,7 @@ use std::time::Duration;
 
 use engine::address;
 use engine::error::LabError;
-use engine::lab::Lab;
+use engine::lab::{Lab, LabConfig};
 use sqlx::migrate::{MigrateError, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{Connection, PgPool};
@@ -54,6 +58,7 @@ use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
 use cluster::{PrivatePostgres, PrivatePostgresConfig};
+use cluster_folder::ClusterFolder;
 use place::Place;
 
 static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| engine::migrations::embedded("control"));
@@ -97,6 +102,32 @@ impl Control {
             Ok(control)
         };
         lab.extension::<OnceCell<Arc<Control>>>().get_or_try_init(|| Box::pin(start())).await.cloned()
+    }
+
+    /// Connects to the user's database, or to the private Postgres of a running server. Returns `None` if the data
+    /// folder has progress, but no server. Creates nothing where no lab has been.
+    pub async fn already_running(config: &LabConfig) -> Result<Option<Control>, LabError> {
+        let place = Place::choose(config).await?;
+        let nothing_here = |what: &str| {
+            LabError::Config(format!("{what} has no progress. Name the lab's data with --data-dir or --database-url"))
+        };
+
+        let control = match &place {
+            Place::Database { variable, url } if place::is_ours(variable, url).await? => {
+                Control::in_database(variable, url.clone()).await?
+            }
+            Place::Database { url, .. } => return Err(nothing_here(&address::without_password(url))),
+            Place::Private { folder, .. } => {
+                let files = ClusterFolder::in_data_folder(folder);
+                if files.version()?.is_none() {
+                    return Err(nothing_here(&folder.display().to_string()));
+                }
+                let Some(options) = cluster::of_running_server(&files)? else { return Ok(None) };
+                Control { pool: open_pool_and_migrate(options).await?, private_postgres: None, place }
+            }
+        };
+        Box::pin(crate::upgrade::database(&control)).await?;
+        Ok(Some(control))
     }
 
     pub async fn at(url: &str) -> Result<Control, LabError> {

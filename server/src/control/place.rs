@@ -1,7 +1,7 @@
 //! Chooses where the control plane keeps its data.
 //!
-//! Many projects use the variable `DATABASE_URL`, so it may be set for another one. It counts only if its database is
-//! empty or already has the lab's tables. `AEGIS_DATABASE_URL` and `--database-url` always count.
+//! Many projects use the variable `DATABASE_URL`, so it may be set for another one. It counts only if its database
+//! already has the lab's tables. `AEGIS_DATABASE_URL` and `--database-url` always count.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -19,17 +19,6 @@ use super::{CONNECT_TIMEOUT, MIGRATIONS};
 /// The names of the environment variables that hold the control plane's URL. Used in messages.
 pub(super) const AEGIS_URL_VARIABLE: &str = "AEGIS_DATABASE_URL";
 const GENERIC_URL_VARIABLE: &str = "DATABASE_URL";
-
-/// Whether the database has a table, view or sequence, apart from those of Postgres, of extensions, and sqlx's list of
-/// migrations. Unlike `information_schema`, the catalog also shows what the user may not read.
-const HAS_TABLES_SQL: &str = "\
-select exists (
-    select from pg_class c join pg_namespace n on n.oid = c.relnamespace
-    where c.relkind in ('r', 'p', 'v', 'm', 'f', 'S')
-      and n.nspname !~ '^pg_' and n.nspname <> 'information_schema'
-      and c.oid is distinct from to_regclass('_sqlx_migrations')
-      and not exists (
-          select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))";
 
 /// Null if sqlx's list of migrations does not exist.
 const CAN_READ_MIGRATIONS_SQL: &str = "select has_table_privilege(to_regclass('_sqlx_migrations')::oid, 'select')";
@@ -50,7 +39,7 @@ pub enum Place {
 /// Why `DATABASE_URL` does not count, although it is set.
 pub enum IgnoreReason {
     NotPostgres,
-    OtherTables { url: String },
+    NoTables { url: String },
 }
 
 impl Place {
@@ -62,9 +51,9 @@ impl Place {
         let ignored = match config.common_database_url.as_deref() {
             None | Some("") => None,
             Some(url) if has_other_scheme(url) => Some(IgnoreReason::NotPostgres),
-            Some(url) => match with_connection(GENERIC_URL_VARIABLE, url, is_empty_or_ours).await {
+            Some(url) => match is_ours(GENERIC_URL_VARIABLE, url).await {
                 Ok(true) => return Ok(Place::Database { variable: GENERIC_URL_VARIABLE, url: url.to_owned() }),
-                Ok(false) => Some(IgnoreReason::OtherTables { url: url.to_owned() }),
+                Ok(false) => Some(IgnoreReason::NoTables { url: url.to_owned() }),
                 // The database may hold the lab's data. Going on without it would split that data between two places.
                 Err(error) => {
                     return Err(LabError::Config(format!(
@@ -106,9 +95,9 @@ impl fmt::Display for IgnoreReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             IgnoreReason::NotPostgres => f.write_str("it does not begin with postgres://"),
-            IgnoreReason::OtherTables { url } => write!(
+            IgnoreReason::NoTables { url } => write!(
                 f,
-                "{} has the tables of another program. To use that database anyway, set {AEGIS_URL_VARIABLE}",
+                "{} does not have the lab's tables. To use that database anyway, set {AEGIS_URL_VARIABLE}",
                 address::without_password(url)
             ),
         }
@@ -118,6 +107,11 @@ impl fmt::Display for IgnoreReason {
 /// Checks that the database in `variable` accepts a connection.
 pub async fn check_database(variable: &'static str, url: &str) -> Result<(), LabError> {
     with_connection(variable, url, PgConnection::close).await
+}
+
+/// Whether a lab has ever used the database in `variable`.
+pub(super) async fn is_ours(variable: &'static str, url: &str) -> Result<bool, LabError> {
+    with_connection(variable, url, has_our_tables).await
 }
 
 /// Connects to the database in `variable`, and hands the connection to `action`. Each has a time limit.
@@ -140,24 +134,15 @@ fn has_other_scheme(url: &str) -> bool {
 }
 
 /// The lab's tables are recognised by the checksums of its migrations, because names such as `runs` are common.
-async fn is_empty_or_ours(mut connection: PgConnection) -> sqlx::Result<bool> {
-    // Ask this first: if another lab creates its tables at this moment, its migration is then seen as well.
-    let has_tables: bool = sqlx::query_scalar(HAS_TABLES_SQL).fetch_one(&mut connection).await?;
-    let applied_checksums: Option<Vec<Vec<u8>>> =
-        match sqlx::query_scalar(CAN_READ_MIGRATIONS_SQL).fetch_one(&mut connection).await? {
-            None => Some(Vec::new()),
-            Some(false) => None,
-            Some(true) => {
-                Some(sqlx::query_scalar("select checksum from _sqlx_migrations").fetch_all(&mut connection).await?)
-            }
-        };
+async fn has_our_tables(mut connection: PgConnection) -> sqlx::Result<bool> {
+    let can_read: Option<bool> = sqlx::query_scalar(CAN_READ_MIGRATIONS_SQL).fetch_one(&mut connection).await?;
+    let mut checksums: Vec<Vec<u8>> = Vec::new();
+    if can_read == Some(true) {
+        checksums = sqlx::query_scalar("select checksum from _sqlx_migrations").fetch_all(&mut connection).await?;
+    }
     connection.close().await?;
-    Ok(applied_checksums.is_some_and(|applied_checksums| {
-        let is_ours = MIGRATIONS
-            .iter()
-            .any(|migration| applied_checksums.iter().any(|checksum| **checksum == *migration.checksum));
-        is_ours || (applied_checksums.is_empty() && !has_tables)
-    }))
+
+    Ok(MIGRATIONS.iter().any(|migration| checksums.iter().any(|checksum| **checksum == *migration.checksum)))
 }
 
 #[cfg(test)]

@@ -1,17 +1,19 @@
 //! Identifies learners by a cookie with a random 128-bit id. The cookie alone gives access to the learner's live
 //! session and data. There are no accounts or passwords.
 
-use axum::extract::{FromRequestParts, Request};
+use axum::extract::{FromRequestParts, Request, State};
 use axum::http::{HeaderMap, HeaderValue, header, request::Parts};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use std::convert::Infallible;
 
+use super::App;
 use super::pages::problem;
 use super::problem::ApiError;
+use crate::control::Control;
 
 const COOKIE: &str = "aegis_learner";
-/// The cookie's lifetime: one year.
+/// The cookie's lifetime: one year from the last visit.
 pub(super) const COOKIE_AGE_S: u32 = 31_536_000;
 
 /// The learner who sent the request.
@@ -46,8 +48,8 @@ impl<S: Sync> FromRequestParts<S> for Learner {
     }
 }
 
-/// Read the learner from the cookie, or create a new learner and set the cookie.
-pub async fn identify(mut request: Request, next: Next) -> Response {
+/// Reads the learner from the cookie, or creates a new learner. Each page renews the cookie.
+pub(super) async fn identify(State(app): State<App>, mut request: Request, next: Next) -> Response {
     let cookie_learner = Learner::of(request.headers());
     let is_new = cookie_learner.is_none();
     let learner = cookie_learner.unwrap_or_else(Learner::new);
@@ -57,7 +59,15 @@ pub async fn identify(mut request: Request, next: Next) -> Response {
         Some(refusal) => refusal,
         None => next.run(request).await,
     };
-    if is_new {
+
+    let content_type = response.headers().get(header::CONTENT_TYPE);
+    let is_page = content_type.is_some_and(|name| name.as_bytes().starts_with(b"text/html"));
+    if is_page && !is_new {
+        let id = learner.0.clone();
+        // The page does not wait for this, and a lost visit does no harm.
+        tokio::spawn(async move { Control::of(&app.lab).await?.note_visit(&id).await });
+    }
+    if is_new || is_page {
         let cookie = format!("{COOKIE}={}; Path=/; Max-Age={COOKIE_AGE_S}; HttpOnly; SameSite=Lax", learner.0);
         if let Ok(value) = HeaderValue::from_str(&cookie) {
             response.headers_mut().append(header::SET_COOKIE, value);

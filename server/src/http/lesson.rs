@@ -16,9 +16,10 @@ use app::Page;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{LessonPage, short_route};
 use app::lesson::scenes::data::LearnerState;
+use app::ui::import::Imported;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Query, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
@@ -41,6 +42,8 @@ pub(super) const RATE_LIMIT_BURST: u32 = 40;
 /// homework submissions.
 pub(super) const MAX_PROGRESS_BYTES: usize = 16 * 1024 * 1024;
 pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
+
+const UNKNOWN_BUTTON: &str = "The server does not know this button. The page may be outdated, so reload it.";
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
@@ -140,7 +143,7 @@ async fn submit_form(
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
     if field(&fields, "save").is_some() {
-        return saved_file(&app, &learner.0, &fields).await.unwrap_or_else(|error| problem(error.into()));
+        return saved_file(&fields).unwrap_or_else(|error| problem(error.into()));
     }
     match (run_form(&app, &learner.0, &step, &fields).await, wants_json(&headers)) {
         (Ok(()), true) => learner_state(State(app), Path(step), learner).await.into_response(),
@@ -155,13 +158,15 @@ fn field<'a>(fields: &'a [(String, String)], name: &str) -> Option<&'a str> {
 }
 
 /// Returns a download: the scenario in the editor, which is not validated, or the test that the learner has built.
-async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Result<Response, TutorError> {
-    let test_in_form = LearnerTest::of(learner_test::FIELDS.map(|name| field(fields, name).unwrap_or_default()));
-    let (name, text) = match (field(fields, "script"), test_in_form) {
+fn saved_file(fields: &[(String, String)]) -> Result<Response, TutorError> {
+    // Beside the runs of a test there is no form, so the button names the test.
+    let shown_test = LearnerTest::of(learner_test::FIELDS.map(|name| field(fields, name).unwrap_or_default()))
+        .or_else(|| LearnerTest::of_script(field(fields, "save")?));
+    let (name, text) = match (field(fields, "script"), shown_test) {
         // Browsers send form fields with CRLF line ends.
         (Some(script), _) => ("own", script.replace("\r\n", "\n")),
         (None, Some(learner_test)) => ("my-test", learner_test.file()),
-        (None, None) => ("my-test", app.tutor.learner_test(learner).await?.file()),
+        (None, None) => return Err(TutorError::Bad(UNKNOWN_BUTTON.to_owned())),
     };
     let headers = [
         (header::CONTENT_TYPE, "application/toml; charset=utf-8".to_owned()),
@@ -203,7 +208,7 @@ async fn run_form(app: &App, learner: &str, step: &str, fields: &[(String, Strin
     if has_picks || field("predict").is_some() {
         return Ok(());
     }
-    Err(TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned()))
+    Err(TutorError::Bad(UNKNOWN_BUTTON.to_owned()))
 }
 
 async fn export(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {
@@ -211,7 +216,6 @@ async fn export(State(app): State<App>, learner: Learner) -> Result<impl IntoRes
     Ok(([(header::CONTENT_DISPOSITION, "attachment; filename=\"aegis-progress.json\"")], Json(file)))
 }
 
-async fn import(State(app): State<App>, learner: Learner, file: Bytes) -> Result<StatusCode, ApiError> {
-    app.tutor.import(&learner.0, &file).await?;
-    Ok(StatusCode::NO_CONTENT)
+async fn import(State(app): State<App>, learner: Learner, file: Bytes) -> Result<Json<Imported>, ApiError> {
+    Ok(Json(app.tutor.import(&learner.0, &file).await?))
 }

@@ -176,7 +176,7 @@ pub(crate) fn router(app: App) -> Router {
         .layer(map_request(limit_idle_body))
         .layer(from_fn_with_state(app.clone(), rejections::name_full_disk))
         .layer(from_fn(rejections::explain))
-        .layer(from_fn(learner::identify))
+        .layer(from_fn_with_state(app.clone(), learner::identify))
         .layer(from_fn_with_state(app.clone(), origin::check))
         .layer(from_fn(headers::add_defaults))
         .layer(from_fn_with_state(app.clone(), metrics::count))

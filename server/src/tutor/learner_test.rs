@@ -65,6 +65,7 @@ pub(super) fn form(learner_test: &LearnerTest) -> TestForm {
         promise: radio_group(promise, &ASSERTIONS, learner_test.assertion),
         lines: config.lines,
         below: FAULT_POINTS.iter().map(|point| point.value.next_line).collect(),
+        script: learner_test.scripts()[0].clone(),
         file: learner_test.file(),
     }
 }

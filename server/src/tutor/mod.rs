@@ -33,6 +33,7 @@ mod run_queue;
 mod scenes;
 pub mod service;
 mod shared_runs;
+mod stored_values;
 mod tasks;
 pub mod times;
 mod tradeoffs;

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app::homework::data::MAX_DRAFT_BYTES;
 use app::lesson::pages::decision::WrittenDecision;
 use app::lesson::pages::{Lesson, LessonProgress, ProofEvent};
-use app::lesson::scenes::data::StoredResult;
+use app::lesson::scenes::data::{MISS_SUFFIX, StoredResult};
+use app::ui::import::Imported;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
 use course::lesson::advice::JobProfile;
@@ -12,11 +14,14 @@ use course::lesson::{Check, STEPS, finale};
 use domain::format;
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::stored_values;
 use crate::control::Control;
+use crate::control::drafts::MAX_REPLACED;
 use crate::control::homework_file::{MAX_SUBMISSIONS, SavedExercise, SavedHomework};
 use crate::control::lesson::{AnswerRow, ProofRow};
+use crate::control::progress_file::{ImportedRows, SavedMatrix};
 
 /// The storage key of the learner's answers about their own job, on the lesson's last page.
 pub(super) const JOB_KEY: &str = "lesson/job";
@@ -28,6 +33,11 @@ const MAX_RESULT_BYTES: usize = 100;
 const MAX_DECISION_BYTES: usize = 1000;
 /// The maximum number of entries in each list of a file. Each costs a statement in the database.
 const MAX_ENTRIES: usize = 500;
+/// The maximum number of guesses, and of results, in a file's matrix.
+const MAX_CELLS: usize = 10_000;
+/// The maximum size of one stored value or one cell as JSON, in bytes. The largest real value is a scenario.
+const MAX_VALUE_BYTES: usize = 256 * 1024;
+const MAX_CELL_BYTES: usize = 16 * 1024;
 
 /// The learner's results in one lesson step, keyed by scenario name.
 pub(crate) type Results = BTreeMap<String, StoredResult>;
@@ -51,6 +61,11 @@ pub struct ProgressFile {
     decision: WrittenDecision,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     job: Option<JobProfile>,
+    /// Whatever else the pages have stored, by its key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) values: BTreeMap<String, Value>,
+    #[serde(default)]
+    matrix: SavedMatrix,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) homework: SavedHomework,
 }
@@ -74,10 +89,17 @@ pub async fn lesson_progress(control: &Control, learner: &str) -> Result<LessonP
 impl ProgressFile {
     pub async fn of(control: &Control, learner: &str) -> Result<ProgressFile, LabError> {
         let lesson = ProgressFile::of_lesson(control, learner).await?;
-        Ok(ProgressFile { homework: control.export_homework(learner).await?, ..lesson })
+
+        let own_fields = lesson.values_of_own_fields();
+        let mut values = control.progress(learner).await?;
+        values.retain(|(key, value)| !own_fields.contains_key(key) && !value.is_null());
+        let values = values.into_iter().map(portable).collect();
+
+        let (matrix, homework) = (control.export_matrix(learner).await?, control.export_homework(learner).await?);
+        Ok(ProgressFile { values, matrix, homework, ..lesson })
     }
 
-    /// The progress without the homework.
+    /// Only the answers, the proofs, and the stored values that have a field of their own.
     pub(crate) async fn of_lesson(control: &Control, learner: &str) -> Result<ProgressFile, LabError> {
         let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
         let mut results: BTreeMap<u8, Results> = BTreeMap::new();
@@ -87,8 +109,15 @@ impl ProgressFile {
         results.retain(|_, results| !results.is_empty());
         let decision = control.lesson_value(learner, DECISION_KEY).await?;
         let job = control.lesson_value(learner, JOB_KEY).await?;
-        let homework = SavedHomework::new();
-        Ok(ProgressFile { version: format::VERSION, answers, proofs, results, decision, job, homework })
+        Ok(ProgressFile {
+            version: format::VERSION,
+            answers,
+            proofs,
+            results,
+            decision,
+            job,
+            ..ProgressFile::default()
+        })
     }
 
     /// Parses and validates a progress file. It may have answers, proofs and results that no page asks for.
@@ -116,6 +145,9 @@ impl ProgressFile {
         check_ids("answer to question", self.answers.iter().map(|row| &row.question))?;
         check_ids("proof of task", self.proofs.iter().map(|row| &row.mark))?;
         check_ids("field of the decision", self.decision.0.keys())?;
+        check_ids("stored value", self.values.keys())?;
+        self.values.iter().try_for_each(|(key, value)| check_value(key, value))?;
+        check_matrix(&self.matrix)?;
         self.answers.iter().try_for_each(check_answer)?;
         self.results.iter().try_for_each(|(step, results)| check_results(*step, results))?;
         if self.decision.0.values().any(|text| text.len() > MAX_DECISION_BYTES || text.contains('\0')) {
@@ -126,12 +158,57 @@ impl ProgressFile {
     }
 
     /// Merges the file into the learner's progress atomically. Existing entries are never overwritten.
-    pub async fn add(&self, control: &Control, learner: &str) -> Result<(), LabError> {
-        let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
-        let job = self.job.as_ref().map(|job| (JOB_KEY.to_owned(), json!(job)));
-        let values: Vec<_> = results.chain([(DECISION_KEY.to_owned(), json!(self.decision))]).chain(job).collect();
-        control.import_progress(learner, &self.answers, &self.proofs, &values, &self.homework).await
+    pub async fn add(&self, control: &Control, learner: &str) -> Result<Imported, LabError> {
+        // A wrong first try belongs to its answer. It must not spoil an answer that the learner has given here.
+        let answers = self.answers.iter().map(|row| (row, row.question.trim_end_matches(MISS_SUFFIX)));
+        let values = self.values.clone().into_iter().map(portable).chain(self.values_of_own_fields());
+        let rows = ImportedRows {
+            answers: answers.collect(),
+            proofs: &self.proofs,
+            values: values.collect(),
+            merge: stored_values::merge,
+            matrix: &self.matrix,
+            homework: &self.homework,
+        };
+        Box::pin(control.import_progress(learner, rows)).await
     }
+
+    /// The stored values that the file has fields for, by their keys.
+    fn values_of_own_fields(&self) -> BTreeMap<String, Value> {
+        let results = self.results.iter().map(|(step, results)| (results_key(*step), json!(results)));
+        let decision = (!self.decision.is_empty()).then(|| (DECISION_KEY.to_owned(), json!(self.decision)));
+        let job = self.job.as_ref().map(|job| (JOB_KEY.to_owned(), json!(job)));
+        results.chain(decision).chain(job).collect()
+    }
+}
+
+fn portable((key, value): (String, Value)) -> (String, Value) {
+    let value = stored_values::portable(&key, value);
+    (key, value)
+}
+
+/// Whether Postgres can store the value as JSON of at most this size.
+fn is_storable(value: &impl Serialize, max_bytes: usize) -> bool {
+    // The first replacement keeps an escaped backslash from being read as the start of an escape.
+    serde_json::to_string(value)
+        .is_ok_and(|json| json.len() <= max_bytes && !json.replace("\\\\", "").contains("\\u0000"))
+}
+
+fn check_value(key: &str, value: &Value) -> Result<(), InvalidFile> {
+    if is_storable(value, MAX_VALUE_BYTES) {
+        return Ok(());
+    }
+    Err(InvalidFile(format!("The stored value {key:?} is damaged. Export the progress again.")))
+}
+
+fn check_matrix(SavedMatrix { guesses, results }: &SavedMatrix) -> Result<(), InvalidFile> {
+    let is_valid = guesses.len().max(results.len()) <= MAX_CELLS
+        && guesses.iter().all(|guess| is_storable(guess, MAX_CELL_BYTES) && is_plausible_time(&guess.said_at))
+        && results.iter().all(|result| is_storable(result, MAX_CELL_BYTES) && is_plausible_time(&result.measured_at));
+    if is_valid {
+        return Ok(());
+    }
+    Err(InvalidFile("The matrix is damaged. Export the progress again.".to_owned()))
 }
 
 fn check_ids<'a>(what: &str, ids: impl Iterator<Item = &'a String>) -> Result<(), InvalidFile> {
@@ -220,9 +297,13 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), InvalidFile> 
             matches!(submission.graded, Graded::Passed { case_count, .. } if i32::try_from(case_count).is_err());
         is_valid_text(&submission.text) && is_plausible_time(&submission.submitted_at) && !overflows
     });
+    let is_valid_draft = |text: &str| text.len() <= MAX_DRAFT_BYTES && !text.contains('\0');
     if are_submissions_valid
+        && saved.replaced.len() <= MAX_REPLACED
+        && saved.replaced.iter().all(|old| is_valid_draft(&old.text) && is_plausible_time(&old.kept_at))
+        && is_storable(&saved.scripts_edited_at, MAX_CELL_BYTES)
         && saved.submissions.len() <= MAX_SUBMISSIONS
-        && saved.draft.as_deref().is_none_or(is_valid_text)
+        && saved.draft.as_deref().is_none_or(is_valid_draft)
     {
         return Ok(());
     }

@@ -21,6 +21,7 @@ use engine::run::log::new_run_id;
 use engine::run::move_list::short_form;
 use film::{Animation, Film};
 use serde::Deserialize;
+use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use self::game::SavedGame;
@@ -74,7 +75,7 @@ impl Tutor {
         }
         let mut state = state?;
         if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done) {
-            // A progress file brings the proof, but not the moves.
+            // The proof may be there without the moves.
             state.is_done = self.lesson_progress(learner).await?.is_done(step.number, task);
         }
         Ok(state)
@@ -96,6 +97,21 @@ impl Tutor {
 
 fn game_key(puzzle: &str) -> String {
     format!("puzzle/{puzzle}")
+}
+
+/// The puzzle whose game is stored under this key.
+pub(crate) fn of_key(key: &str) -> Option<&'static Puzzle> {
+    key.strip_prefix("puzzle/").and_then(course::lesson::puzzle::find)
+}
+
+pub(super) fn portable_game(puzzle: &Puzzle, game: Value) -> Value {
+    json!(SavedGame::deserialize(game).unwrap_or_default().portable(puzzle))
+}
+
+pub(super) fn merged_games(stored: &Value, imported: &Value) -> Value {
+    let [own, imported] = [stored, imported].map(|game| SavedGame::deserialize(game).unwrap_or_default());
+    let merged = own.clone().merge(imported);
+    if merged == own { stored.clone() } else { json!(merged) }
 }
 
 impl PuzzleRequest<'_> {

@@ -105,6 +105,8 @@ impl Tutor {
         let (animation, status) = playback.visible(must_stop);
         learner_state.animation = animation;
         if scene.picture == PictureKind::Test {
+            // The learner may have changed their choices since this test ran.
+            learner_state.test = playback.learner_test.as_ref().map(learner_test::form).or(learner_state.test);
             learner_state.hints =
                 playback.evaluations().first().and_then(|(task, evaluation)| tasks::hints(text, task, evaluation));
         }

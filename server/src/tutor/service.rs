@@ -7,6 +7,7 @@ use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, StepText};
 use app::lesson::scenes::data::{Activity, EditorRun, LearnerState, RouteStop, SceneData, ScenePage};
+use app::ui::import::Imported;
 use chrono::Utc;
 use course::lesson::{Check, LessonStep};
 use engine::error::LabError;
@@ -230,14 +231,14 @@ impl Tutor {
     }
 
     /// Imports a progress file completely, or not at all.
-    pub async fn import(&self, learner: &str, file: &[u8]) -> Result<(), TutorError> {
+    pub async fn import(&self, learner: &str, file: &[u8]) -> Result<Imported, TutorError> {
         let bytes = file.to_vec();
         let parsing = tokio::task::spawn_blocking(move || ProgressFile::read(&bytes));
         let parsed = parsing.await.map_err(|error| LabError::Lab(error.to_string()))?;
         let file = parsed.map_err(|error| TutorError::Bad(error.to_string()))?;
-        file.add(&*Control::of(&self.0.lab).await?, learner).await?;
+        let imported = file.add(&*Control::of(&self.0.lab).await?, learner).await?;
         self.0.changed();
-        Ok(())
+        Ok(imported)
     }
 
     pub(crate) async fn stored<T: DeserializeOwned + Default>(&self, learner: &str, key: &str) -> Result<T, LabError> {

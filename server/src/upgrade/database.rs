@@ -49,7 +49,7 @@ async fn lesson(control: &Control, transaction: &mut PgConnection, learner: &str
 
     for (key, stored_value) in control.progress(learner).await? {
         let mut value = stored_value.clone();
-        if let Some(puzzle) = key.strip_prefix("puzzle/").and_then(course::lesson::puzzle::find) {
+        if let Some(puzzle) = crate::tutor::puzzle::of_key(&key) {
             puzzle::saved_game(&mut value, puzzle);
         } else if key.ends_with("/selection") {
             // The runs that were open may not fit today's scene. A finished scene opens its results instead.

@@ -1,10 +1,13 @@
 //! Upgrades a learner's progress. It only adds: an answer, proof or result of a scene that is gone stays as it is.
 
+use app::lesson::finale::compose::FinaleProgress;
 use course::homework::Graded;
+use course::lesson::finale::{self, Goal, Switch, Switches};
 use course::lesson::{LessonStep, STEPS};
 use domain::outcome::TickOutcome;
 
 use crate::control::lesson::ProofRow;
+use crate::tutor::finale::PROGRESS_KEY;
 use crate::tutor::progress::ProgressFile;
 
 /// Pairs of a mark and the mark that the same scene proves today.
@@ -51,6 +54,19 @@ pub fn progress(file: &mut ProgressFile) {
         if script.starts_with("night-") {
             file.results.entry(8).or_default().entry(script).or_insert(result);
         }
+    }
+
+    // A file had the proofs of a finished finale, but not the switches that had fixed the job.
+    if finale::NIGHTS.into_iter().all(|night| find(&file.proofs, &finale::mark(night)).is_some()) {
+        let switches = Switch::ALL.into_iter().try_fold(Switches::default(), Switches::with).unwrap_or_default();
+        let progress = FinaleProgress {
+            goal: Goal::Free,
+            switches,
+            previous_switches: switches,
+            is_reused: true,
+            ..FinaleProgress::default()
+        };
+        file.values.entry(PROGRESS_KEY.to_owned()).or_insert_with(|| serde_json::json!(progress));
     }
 
     for submission in file.homework.values_mut().flat_map(|exercise| &mut exercise.submissions) {

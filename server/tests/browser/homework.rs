@@ -125,10 +125,10 @@ async fn exercise_can_be_done_by_keyboard_only() {
         chrome.until(expected, &format!("return document.getElementById('h-text').value === {expected:?}")).await;
     }
     chrome.press("Reset to the starter code").await;
-    chrome.client.dismiss_alert().await.unwrap();
-    assert_eq!(area.prop("value").await.unwrap().unwrap(), "a\n  b\n  c(\n    # d");
-    chrome.press("Reset to the starter code").await;
-    chrome.client.accept_alert().await.unwrap();
+    chrome.until("the starter code", "return !!document.getElementById('h-other')").await;
+    chrome.press("Continue from here").await;
+    chrome.until("the editor", "return !!document.querySelector('.editor.live textarea:not([readonly])')").await;
+    let area = chrome.client.find(Locator::Id("h-text")).await.unwrap();
 
     // Tab indents. After Escape, Tab moves the focus out of the editor.
     area.click().await.unwrap();

@@ -2,7 +2,7 @@
 //! tests the guide at the end of the lesson.
 
 use app::lesson::pages::Lesson;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::common::served::Served;
 use crate::device::InputDevice;
@@ -139,7 +139,7 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_whole() {
     let text = "word ".repeat(40);
     let decision = json!({ "job": "</dd><b>mail", "cost": text, "lock": text, "check": text, "open": text });
     let progress = json!({ "version": 1, "answers": [], "proofs": [], "decision": decision });
-    assert_eq!(one.fetched("/api/lesson/progress", "POST", &progress.to_string()).await, Value::Null);
+    assert_eq!(one.fetched("/api/lesson/progress", "POST", &progress.to_string()).await["pages"], 1);
     one.follow_step("/lesson/guide").await;
     one.wait_for_text(".decision", "</dd><b>mail").await;
     one.pick("store", "redis").await;

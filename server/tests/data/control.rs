@@ -119,20 +119,19 @@ async fn database(arena: &OwnArena, name: &str, sql: &'static str) -> String {
 }
 
 #[tokio::test]
-async fn common_variable_counts_only_for_an_empty_database() {
+async fn common_variable_does_not_count_without_the_labs_tables() {
     let arena = OwnArena::open().await;
-    for (name, sql, counts) in [
-        ("empty", "select", true),
-        ("only_an_extension", "create table part (); alter extension plpgsql add table part", true),
-        ("interrupted_start", "create table _sqlx_migrations (checksum bytea)", true),
-        ("shop", "create table orders ()", false),
-        ("other_schema", "create schema shop; create table shop.orders ()", false),
-        ("same_names", "create table learners (); create table progress (); create table runs ()", false),
-        ("also_sqlx", "create table _sqlx_migrations as select 1 as version, 'a'::bytea as checksum", false),
+    for (name, sql) in [
+        ("empty", "select"),
+        ("no_migration", "create table _sqlx_migrations (checksum bytea)"),
+        ("shop", "create table orders ()"),
+        ("other_schema", "create schema shop; create table shop.orders ()"),
+        ("same_names", "create table learners (); create table progress (); create table runs ()"),
+        ("also_sqlx", "create table _sqlx_migrations as select 1 as version, 'a'::bytea as checksum"),
     ] {
         let config = LabConfig { common_database_url: Some(database(&arena, name, sql).await), ..LabConfig::default() };
         let place = Place::choose(&config).await.unwrap();
-        assert_eq!(matches!(place, Place::Database { .. }), counts, "{name}: {place}");
+        assert!(matches!(place, Place::Private { .. }), "{name}: {place}");
     }
     arena.close().await;
 }

@@ -320,7 +320,7 @@ fn check_outcomes(learner: &Learner, runs: &[Value]) {
 /// Checks the learner's progress against their old file. Returns a new learner, who has imported that file and got the same.
 fn check_progress<'a>(learner: &Learner<'a>, file: &Value, finished_steps: &[u8]) -> Learner<'a> {
     let other = Learner::new(learner.lab);
-    assert_eq!(other.post("/api/lesson/progress", file).status, 204);
+    assert_eq!(other.post("/api/lesson/progress", file).status, 200);
     for learner in [learner, &other] {
         check_keeps(file, &learner.json("/api/lesson/progress"));
         check_finished(learner, finished_steps);
@@ -331,7 +331,7 @@ fn check_progress<'a>(learner: &Learner<'a>, file: &Value, finished_steps: &[u8]
     for version in [format::VERSION, 1] {
         let (next, mut file) = (Learner::new(learner.lab), upgraded.clone());
         file["version"] = version.into();
-        assert_eq!(next.post("/api/lesson/progress", &file).status, 204);
+        assert_eq!(next.post("/api/lesson/progress", &file).status, 200);
         assert_eq!(next.json::<Value>("/api/lesson/progress"), upgraded);
     }
     other
@@ -395,7 +395,7 @@ fn check_results(learner: &Learner) {
 fn the_partition_brings_its_results_from_step_6() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    assert_eq!(learner.post("/api/lesson/progress", &json(&stored("stored-v7/progress.json"))).status, 204);
+    assert_eq!(learner.post("/api/lesson/progress", &json(&stored("stored-v7/progress.json"))).status, 200);
 
     let step: LearnerState = learner.json("/api/lesson/steps/8");
     assert!(step.complete.contains("switches") && step.results.contains_key("night-cut"), "{:?}", step.results);

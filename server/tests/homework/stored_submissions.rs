@@ -1,4 +1,4 @@
-//! Tests that homework drafts, submissions and grades are stored, and that a failed submission is saved as a run.
+//! Tests that homework submissions and grades are stored, and that a failed submission is saved as a run.
 
 use app::run::state::RunProjection;
 use common::{data_dir, grade, lab};
@@ -65,10 +65,6 @@ async fn the_best_answer_is_the_first_with_the_lowest_score() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let control = Control::of(&lab).await.unwrap();
-    control.save_draft("ann", "break", "one").await.unwrap();
-    control.save_draft("ann", "break", "two\0").await.unwrap();
-    assert_eq!(control.draft("ann", "break").await.unwrap().unwrap().text, "two\u{fffd}");
-    assert!(control.draft("ann", "keep").await.unwrap().is_none());
     let passed = |score| Graded::Passed { case_count: 3, score: Some(score), details: None, nights: Vec::new() };
     for (text, graded) in [
         ("a", Graded::mistake("of a byte \0")),

@@ -80,7 +80,7 @@ fn each_switch_changes_the_nights_as_the_lesson_says() {
 
     let proved_nights = || other.page("/lesson/certificate").matches("href=\"/runs/").count();
     assert_eq!(proved_nights(), 0);
-    assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
+    assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 200);
     assert_eq!(proved_nights(), 6);
     assert_eq!(measured(&other).goal.title, Goal::Free.title());
 }

@@ -1,6 +1,6 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use app::homework::data::{ExerciseResults, FailureDetails, Grading, ResultKind, SubmissionReport};
+use app::homework::data::{DraftState, ExerciseResults, FailureDetails, Grading, ResultKind, SubmissionReport};
 use app::homework::form_answer::FormAnswer;
 use app::homework::forms;
 use app::run::puzzle::{PuzzleCommand, PuzzleMove, PuzzleState};
@@ -8,6 +8,7 @@ use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, ke
 use nix::sys::signal::Signal;
 use scenario::Scenario;
 use serde_json::json;
+use server::control::drafts::MAX_REPLACED;
 
 use crate::common::learner::{self, FORM, Learner};
 use crate::common::served::{Answer, Served};
@@ -15,7 +16,7 @@ use crate::common::until_some;
 
 impl Learner<'_> {
     /// Posts a submission as a browser without JavaScript does. Follows the redirect and returns the result page.
-    fn grade(&self, exercise: &str, text: &str) -> String {
+    pub(super) fn grade(&self, exercise: &str, text: &str) -> String {
         let answer = self.ask("POST", &format!("/homework/{exercise}"), FORM, &form(text, "grade"));
         let to = format!("/homework/{exercise}#h-result");
         assert_eq!((answer.status, answer.header("location")), (303, Some(&*to)), "{}", answer.body);
@@ -27,8 +28,9 @@ impl Learner<'_> {
         self.json::<ExerciseResults>(&format!("/api/homework/{exercise}/results")).shown.unwrap()
     }
 
-    fn draft(&self, exercise: &str, text: &str) -> Answer {
-        self.ask("PUT", &format!("/api/homework/{exercise}/draft"), "text/plain", text)
+    /// Saves a draft that is based on no revision.
+    pub(super) fn draft(&self, exercise: &str, text: &str) -> Answer {
+        self.ask("PUT", &format!("/api/homework/{exercise}/draft"), FORM, &form(text, "keep"))
     }
 }
 
@@ -103,7 +105,7 @@ fn draft_survives_a_crash() {
     let mut lab = Served::start();
     let cookie = {
         let learner = Learner::new(&lab);
-        assert_eq!(learner.draft("release", "return 7 -- ü").status, 204);
+        assert_eq!(learner.draft("release", "return 7 -- ü").status, 200);
         assert!(learner.page("/homework/release").contains("return 7 -- ü"));
         learner.cookie
     };
@@ -114,8 +116,29 @@ fn draft_survives_a_crash() {
     let page = learner.page("/homework/release");
     assert!(page.contains("return 7 -- ü") && page.contains("Draft saved"), "{page}");
     // Viewing the starter code does not delete the draft.
-    assert!(!learner.page("/homework/release?text=starter").contains("return 7 -- ü"));
+    assert!(learner.page("/homework/release?text=starter").contains("This is the starter code."));
     assert!(learner.page("/homework/release").contains("return 7 -- ü"));
+}
+
+#[test]
+fn a_save_that_has_missed_another_keeps_its_text_within_a_limit() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let replaced_after = |text: &str, revision: usize| {
+        let body = format!("{}&revision={revision}", form(text, "keep"));
+        assert_eq!(learner.ask("POST", "/homework/release", FORM, &body).status, 303);
+        let draft: DraftState = learner.json("/api/homework/release/draft");
+        assert_eq!(draft.answer.text, text);
+        draft.replaced.into_iter().map(|line| line.excerpt).collect::<Vec<_>>()
+    };
+    assert!(replaced_after("one", 0).is_empty() && replaced_after("two", 1).is_empty());
+    assert_eq!(replaced_after("three", 1), ["two"]);
+    assert_eq!(replaced_after("three", 1), ["two"], "a request may be sent again");
+
+    let save = |number| learner.draft("release", &format!("text {number}."));
+    assert!((0..MAX_REPLACED).all(|number| save(number).status == 200));
+    let replaced = learner.json::<DraftState>("/api/homework/release/draft").replaced;
+    assert_eq!((replaced.len(), &*replaced[MAX_REPLACED - 1].excerpt), (MAX_REPLACED, "three"));
 }
 
 #[test]
@@ -138,8 +161,9 @@ fn invalid_text_is_refused_and_does_not_count_as_an_attempt() {
     }
     // Text of the maximum length is accepted.
     assert!(learner.grade("keep", &"#".repeat(16 * 1024)).contains("Error in your code"));
-    assert_eq!(learner.draft("release", "a\0b").status, 422);
-    assert_eq!(learner.draft("release", &"x".repeat(4097)).status, 422);
+    assert_eq!(learner.draft("release", "a\0b").status, 200);
+    assert_eq!(learner.draft("release", &"x".repeat(4097)).status, 200, "a draft may be too long to be graded");
+    assert_eq!(learner.draft("release", &"x".repeat(20_001)).status, 422);
     assert_eq!(learner.draft("x", "a").status, 404);
     assert!(learner.page("/homework").contains("not passed yet, 1 attempt<"), "refused submissions are no attempts");
 }
@@ -177,7 +201,7 @@ fn the_progress_file_moves_homework_to_another_browser() {
     assert_eq!(import(&file.replace("\"lease\"", "\"unknown\"")), 422);
     assert_eq!(import(&file.replace("exported draft", "\\u0000")), 422);
     assert!(!other.page("/homework").contains("attempts"), "a refused file adds nothing");
-    assert_eq!([import(&file), import(&file)], [204, 204]);
+    assert_eq!([import(&file), import(&file)], [200, 200]);
     assert!(other.page("/homework").contains(">passed, 6 attempts"));
     assert!(other.page("/homework/lease").contains("exported draft"));
     assert!(other.page("/homework/keep").contains("own draft"));
@@ -339,7 +363,10 @@ fn your_lock_takes_over_only_passing_answers_and_keeps_its_own_changes() {
     learner.grade("acquire", "return 43");
     assert!(page().contains("first acquire") && !page().contains("return 43"));
 
+    // A page that was opened before this pass saves the script that it has shown.
     pass(&acquire::EXERCISE, "second acquire");
+    let later = [&fields[..], &[("settings.done_mark", "true")]].concat();
+    assert_eq!(learner.ask("POST", "/homework/your-lock", FORM, &learner::form(&later)).status, 303);
     pass(&release::EXERCISE, "first release");
     learner.grade("release", "return 44");
     assert!(page().contains("second acquire") && page().contains("return 42") && !page().contains("first release"));

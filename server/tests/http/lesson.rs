@@ -134,7 +134,7 @@ async fn result_counts_when_it_was_explained_and_seen() {
     }
     // The import must accept a byte order mark, because some editors write one.
     let taken = import(&format!("\u{feff}{file}"));
-    assert_eq!(taken.status, 204, "{}", taken.body);
+    assert_eq!(taken.status, 200, "{}", taken.body);
     assert_eq!(learned(&other, 6)["complete"], json!(["node"]));
     assert_eq!(learned(&other, 6)["results"], data["results"]);
 }
@@ -155,7 +155,7 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
     assert!(learner.page("/lesson").contains("1 of 5 done"));
 
     let other = Learner::new(&lab);
-    assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
+    assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 200);
     let page = other.page("/lesson/8?scene=d");
     assert!(page.contains("3 of 4 right on the first try"), "{page}");
     assert!(page.contains("another look at <a target=\"_blank\" href=\"/lesson/8?scene=partition\""), "{page}");
@@ -173,8 +173,8 @@ fn decision_is_limited_and_an_import_does_not_replace_it() {
         assert!(import(json!({ "job": text })).body.contains("The decision is damaged"));
     }
 
-    assert_eq!(import(json!({ "job": "<b>invoices" })).status, 204);
-    assert_eq!(import(json!({ "job": "mail", "lock": "a lease" })).status, 204);
+    assert_eq!(import(json!({ "job": "<b>invoices" })).status, 200);
+    assert_eq!(import(json!({ "job": "mail", "lock": "a lease" })).status, 200);
     let page = learner.page("/lesson/guide");
     assert!(page.contains("<dd>&lt;b&gt;invoices") && page.contains("<dd>a lease"), "{page}");
 }
@@ -192,7 +192,7 @@ fn answers_about_the_own_job_give_a_recommendation_and_move_with_the_progress() 
     let first = other.page("/lesson/guide");
     assert!(["Take the job that you fixed", "<mark ", "done_marks"].iter().all(|part| first.contains(part)));
     let file = learner.page("/api/lesson/progress");
-    assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 204);
+    assert_eq!(other.ask("POST", "/api/lesson/progress", "application/json", &file).status, 200);
     let page = other.page("/lesson/guide");
     assert!(page.contains("Claim each tick in Postgres"), "{page}");
     assert!(page.contains("02:00:00 +09:00"), "{page}");

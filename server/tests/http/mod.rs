@@ -18,6 +18,7 @@ pub(crate) mod missing_stores;
 mod one_outcome;
 mod origin;
 mod pages;
+mod progress;
 mod proxy;
 pub mod puzzles;
 mod queue;

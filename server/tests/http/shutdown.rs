@@ -39,6 +39,23 @@ async fn sigterm_ends_the_lab_despite_an_open_stream_and_a_paused_replica() {
     until("no process is left", || processes_of(lab.data.path()).is_empty()).await;
 }
 
+#[test]
+fn a_grading_that_is_under_way_leaves_no_folder() {
+    let mut lab = Served::start();
+    let labs = lab.data.path().join("labs");
+    let folders = || std::fs::read_dir(&labs).unwrap().flatten().filter(|entry| entry.path().is_dir()).count();
+    let answer = course::homework::your_lock::EXERCISE.model;
+    assert_eq!(Learner::new(&lab).ask("POST", "/api/homework/your-lock/grading", "text/plain", answer).status, 202);
+    lab.signal(Signal::SIGTERM);
+    assert!(lab.process.wait().unwrap().success());
+    assert_eq!(folders(), 0);
+
+    // The next start removes what a store has brought back all the same.
+    std::fs::create_dir_all(labs.join("0123abcd/7")).unwrap();
+    lab.start_again();
+    assert_eq!(folders(), 1);
+}
+
 #[tokio::test]
 async fn sigkill_leaves_no_processes() {
     let mut lab = Served::start();

@@ -2,7 +2,7 @@
 //! coloured copy behind it.
 
 use domain::strategy::your_lock::Script;
-use leptos::ev::{KeyboardEvent, MouseEvent};
+use leptos::ev::KeyboardEvent;
 use leptos::html::Textarea;
 use leptos::prelude::*;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -26,32 +26,20 @@ extern "C" {
 
 #[component]
 pub(super) fn Editor(session: ExerciseSession) -> impl IntoView {
-    let area = NodeRef::<Textarea>::new();
     let (file, command) = session.task.with_value(|task| match task.slug.as_str() {
         "own-lock" => ("the name of your lock".to_owned(), "aegis grade own-lock -- COMMAND".to_owned()),
         slug => (format!("{slug}.{}", task.extension), format!("aegis grade {slug} {slug}.{}", task.extension)),
     });
-    let restore_starter = move |event: MouseEvent| {
-        let Some(area) = area.get_untracked() else { return };
-        event.prevent_default();
-        let question = "Replace your draft with the starter code?";
-        if area.value() == session.task.read_value().starter || window().confirm_with_message(question) != Ok(true) {
-            return;
-        }
-        _ = area.focus();
-        area.select();
-        replace_selection(&session.task.read_value().starter);
-    };
     let starter = format!("{}?text=starter", session.path());
     let body = view! {
         <header class="panel-h">
             <h2><label for="h-text"><code>{file}</code></label></h2>
             <span class="grow"></span>
-            <a class="btn btn-s" id="h-starter" href=starter on:click=restore_starter>
+            <a class="btn btn-s" id="h-starter" href=starter hidden=session.draft.is_read_only>
                 <Icon name="undo" />"Reset to the starter code"
             </a>
         </header>
-        <div class="ed-b"><CodeArea session area /></div>
+        <div class="ed-b"><CodeArea session /></div>
     };
     answer_form(session, body.into_any(), command_and_size(session, command))
 }
@@ -59,27 +47,27 @@ pub(super) fn Editor(session: ExerciseSession) -> impl IntoView {
 #[component]
 pub(super) fn CodeArea(
     session: ExerciseSession,
-    area: NodeRef<Textarea>,
     /// The script that this editor holds. Without it, the editor holds the whole answer.
     #[prop(optional)]
     script: Option<Script>,
 ) -> impl IntoView {
+    let area = NodeRef::<Textarea>::new();
     let is_hydrated = RwSignal::new(false);
     let tab_moves_focus = StoredValue::new(false);
     let text = memo(move || match script {
-        Some(script) => session.form_answer.read().scripts.get(script.name()).cloned().unwrap_or_default(),
-        None => session.text.get(),
+        Some(script) => session.draft.form_answer.read().scripts.get(script.name()).cloned().unwrap_or_default(),
+        None => session.draft.text.get(),
     });
     let edit = move |text| match script {
-        Some(script) => session.fill(|form_answer| _ = form_answer.scripts.insert(script.name().to_owned(), text)),
-        None => session.edit(text),
+        Some(script) => {
+            session.draft.fill(|form_answer| _ = form_answer.scripts.insert(script.name().to_owned(), text))
+        }
+        None => session.draft.edit(text),
     };
     area.on_load(move |area| {
         // The learner may have typed before the page was hydrated.
         if area.value() != *text.read_untracked() {
             edit(area.value());
-        } else if let Some(draft) = session.unsaved_draft().filter(|_| script.is_none()) {
-            edit(draft);
         }
         is_hydrated.set(true);
     });
@@ -110,6 +98,7 @@ pub(super) fn CodeArea(
                 id=id
                 name=name
                 rows=move || text.read().split('\n').count().max(min_rows)
+                readonly=session.draft.is_read_only
                 spellcheck="false"
                 autocomplete="off"
                 autocapitalize="off"
@@ -154,7 +143,7 @@ fn handle_key(
         tab_moves_focus.set_value(key == "Escape");
     }
     match (key.as_str(), event.ctrl_key() || event.meta_key()) {
-        _ if event.is_composing() || event.alt_key() => return,
+        _ if session.draft.is_read_only || event.is_composing() || event.alt_key() => return,
         ("Enter", true) => session.submit(),
         ("Enter", false) => apply_key(&event_target(event), EditorKey::Enter, comment_start),
         ("/", true) => apply_key(&event_target(event), EditorKey::CtrlSlash, comment_start),
@@ -182,7 +171,7 @@ fn replace_selection(text: &str) {
 
 fn command_and_size(session: ExerciseSession, command: String) -> AnyView {
     let max_bytes = session.task.read_value().max_bytes;
-    let bytes = move || session.text.read().len();
+    let bytes = move || session.draft.text.read().len();
     // The footer has little room, and the size matters only near the limit.
     let size = move || {
         (bytes() > max_bytes / 2)

@@ -26,7 +26,7 @@ fn editor(session: ExerciseSession, script: Script) -> AnyView {
             <h2 class="grow"><label for=format!("h-{name}")><code>{name}</code></label></h2>
             <a class="hw-step" href=format!("/homework/{name}")>"Go to the exercise for "{name}</a>
         </header>
-        <CodeArea session area=NodeRef::new() script />
+        <CodeArea session script />
     }
     .into_any()
 }

@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{AnswerKind, AttemptLine, ExerciseData, ExerciseLink, Solution};
+use super::data::{AnswerKind, AttemptLine, ExerciseData, ExerciseLink, ReplacedLine, Solution};
 use super::session::ExerciseSession;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, reactive};
@@ -26,20 +26,7 @@ use result::ResultPanel;
 pub(crate) fn ExerciseView(data: ExerciseData) -> impl IntoView {
     let answer_kind = data.task.answer_kind.clone();
     let session = ExerciseSession::new(data);
-    Effect::new(move |_| {
-        if session.is_grading.get_untracked() {
-            leptos::task::spawn_local(session.resume_grading());
-        }
-        if session.has_form() {
-            leptos::task::spawn_local(session.restore_form());
-        }
-        // A page that comes back from the browser's history has missed the changes of the storage.
-        for event in ["storage", "pageshow"] {
-            let listener =
-                window_event_listener_untyped(event, move |_| leptos::task::spawn_local(session.follow_other_tab()));
-            on_cleanup(move || listener.remove());
-        }
-    });
+    session.connect();
     let content = match answer_kind {
         AnswerKind::Code => {
             beside_editor(session, view! { <Editor session /> }.into_any(), view! { <Checks session /> }.into_any())
@@ -127,6 +114,7 @@ fn ResultSection(session: ExerciseSession) -> impl IntoView {
         <ResultPanel session />
         <div id="h-after">{reactive(solution)}</div>
         <div id="h-attempts">{reactive(move || attempts(session))}</div>
+        <div id="h-replaced">{reactive(move || replaced_drafts(session))}</div>
     }
     .into_any()
 }
@@ -155,21 +143,36 @@ fn model_answer(session: ExerciseSession, solution: Solution) -> AnyView {
 
 fn attempts(session: ExerciseSession) -> Option<AnyView> {
     let results = session.results.read();
-    let lines = results.attempts.iter().cloned().map(|AttemptLine { number, name, date, summary }| {
-        let current = results.shown.as_ref().is_some_and(|shown| shown.number == number).then_some("true");
-        view! {
-            <li>
-                <span class="num muted">{date}</span>
-                <a href=format!("{}?attempt={number}#h-result", session.path()) aria-current=current>{name}</a>
-                <span class="ink2">{summary}</span>
-            </li>
-        }
-        .into_any()
-    });
-    let (count, lines) = (lines.len(), lines.collect_view());
+    let line = |AttemptLine { number, name, date, summary }| {
+        let is_shown = results.shown.as_ref().is_some_and(|shown| shown.number == number);
+        list_line(date, format!("{}?attempt={number}#h-result", session.path()), name, is_shown, summary)
+    };
+    folded_list("Earlier attempts", results.attempts.iter().cloned().map(line).collect())
+}
+
+fn replaced_drafts(session: ExerciseSession) -> Option<AnyView> {
+    let line = |ReplacedLine { id, date, excerpt }| {
+        list_line(date, format!("{}?replaced={id}", session.path()), "draft".to_owned(), false, excerpt)
+    };
+    folded_list("Replaced drafts", session.draft.replaced.get().into_iter().map(line).collect())
+}
+
+fn list_line(date: String, href: String, name: String, is_current: bool, summary: String) -> AnyView {
+    view! {
+        <li>
+            <span class="num muted">{date}</span>
+            <a href=href aria-current=is_current.then_some("true")>{name}</a>
+            <span class="ink2">{summary}</span>
+        </li>
+    }
+    .into_any()
+}
+
+fn folded_list(title: &'static str, lines: Vec<AnyView>) -> Option<AnyView> {
+    let count = lines.len();
     let list = view! {
         <details class="panel hw-l">
-            <summary><h2>"Earlier attempts"</h2><span class="num muted">{count}</span><Icon name="down" /></summary>
+            <summary><h2>{title}</h2><span class="num muted">{count}</span><Icon name="down" /></summary>
             <ol>{lines}</ol>
         </details>
     };

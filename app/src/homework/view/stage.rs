@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use leptos::task::spawn_local;
 use wasm_bindgen::JsCast;
 
-use super::answer::answer_form;
+use super::answer::{answer_form, errors};
 use super::{columns, heading, number_mark};
 use crate::homework::data::{SelectField, StagePart};
 use crate::homework::form_answer::FormAnswer;
@@ -16,9 +16,10 @@ use crate::ui::{reactive, rebuilt};
 
 pub(super) fn page(session: ExerciseSession, parts: Vec<StagePart>, question: SelectField) -> AnyView {
     let first_unplayed_part =
-        parts.iter().position(|part| !session.form_answer.read_untracked().moves.contains_key(&part.name));
+        parts.iter().position(|part| !session.draft.form_answer.read_untracked().moves.contains_key(&part.name));
+    let is_read_only = session.draft.is_read_only;
     let has_result = session.results.read_untracked().shown.is_some() && !session.is_outdated.get_untracked();
-    let open_tab = RwSignal::new(first_unplayed_part.filter(|_| !has_result).unwrap_or(parts.len()));
+    let open_tab = RwSignal::new(first_unplayed_part.filter(|_| !has_result && !is_read_only).unwrap_or(parts.len()));
     let titles = parts.iter().map(|part| (Some(part.name.clone()), part.title.clone()));
     let titles = titles.chain([(None, "Hand in".to_owned())]);
     let tabs =
@@ -40,7 +41,7 @@ pub(super) fn page(session: ExerciseSession, parts: Vec<StagePart>, question: Se
                 <summary>"The whole task"</summary>
                 <div class="hw-t" inner_html=task></div>
             </details>
-            <div class="hw-tabs with-scripts" role="group" aria-label="Parts">{tabs}</div>
+            <div class="hw-tabs with-scripts" role="group" aria-label="Parts" hidden=is_read_only>{tabs}</div>
             <p class="without-scripts">"The stage needs JavaScript. Without it, use "<code>"aegis grade break FILE"</code>"."</p>
         </div>
         {rebuilt(move || open_tab.get(), content)}
@@ -55,7 +56,7 @@ fn tab(
     part: Option<String>,
     title: String,
 ) -> AnyView {
-    let is_played = move || part.as_ref().is_some_and(|part| session.form_answer.read().moves.contains_key(part));
+    let is_played = move || part.as_ref().is_some_and(|part| session.draft.form_answer.read().moves.contains_key(part));
     let current = move || (open_tab.get() == index).then_some("step");
     view! {
         <button class="btn" id=format!("h-part-{index}") aria-current=current on:click=move |_| open_tab.set(index)>
@@ -87,7 +88,7 @@ fn puzzle_board(session: ExerciseSession, open_tab: RwSignal<usize>, part: &Stag
     });
     view! {
         <div class="hw-board">
-            <p class="bad" role="alert">{reactive(move || session.save_error.get())}</p>
+            <p class="bad" role="alert">{reactive(move || errors(session))}</p>
             {board(&part.puzzle, BoardHooks { intro: None, on_solved: Some(on_solved), next_button: Some(continue_button) })}
         </div>
     }
@@ -100,11 +101,11 @@ fn form(session: ExerciseSession, open_tab: RwSignal<usize>, parts: &[StagePart]
             <div class="hw-part" class:fail=move || session.has_failed(index)>
                 <div class="row">
                     <b class="b grow">{format!("{}. {title}", index + 1)}</b>
-                    <button type="button" class="btn btn-s with-scripts" on:click=move |_| open_and_focus_tab(open_tab, index)>
+                    <button type="button" class="btn btn-s with-scripts" hidden=session.draft.is_read_only on:click=move |_| open_and_focus_tab(open_tab, index)>
                         {format!("Play part {}", index + 1)}
                     </button>
                 </div>
-                {reactive(move || move_list(&session.form_answer.read(), &name))}
+                {reactive(move || move_list(&session.draft.form_answer.read(), &name))}
             </div>
         }
         .into_any()
@@ -119,18 +120,18 @@ fn form(session: ExerciseSession, open_tab: RwSignal<usize>, parts: &[StagePart]
         <div class="hw-part" class:fail=move || session.has_failed(hand_in_tab) role="radiogroup" aria-labelledby="h-why">
             <b class="b" id="h-why">{label}</b>{reasons}
         </div>
-        <input type="hidden" name="text" value=move || session.text.get() />
+        <input type="hidden" name="text" value=move || session.draft.text.get() />
     };
     answer_form(session, body.into_any(), ().into_any())
 }
 
 fn reason_radio(session: ExerciseSession, name: String, (value, text): (String, String)) -> AnyView {
     let entry = StoredValue::new((name.clone(), value.clone()));
-    let is_chosen = move || entry.with_value(|(name, value)| session.form_answer.read().has(name, value));
-    let choose = move |_| session.fill(|form_answer| form_answer.fields.extend([entry.get_value()]));
+    let is_chosen = move || entry.with_value(|(name, value)| session.draft.form_answer.read().has(name, value));
+    let choose = move |_| session.draft.fill(|form_answer| form_answer.fields.extend([entry.get_value()]));
     view! {
         <label class="check">
-            <input type="radio" name=name value=value required checked=is_chosen prop:checked=is_chosen on:change=choose />
+            <input type="radio" name=name value=value required disabled=session.draft.is_read_only checked=is_chosen prop:checked=is_chosen on:change=choose />
             {text}
         </label>
     }

@@ -28,7 +28,7 @@ pub(super) fn form(session: ExerciseSession, stories: Vec<StoryForm>) -> AnyView
 fn story(session: ExerciseSession, index: usize, StoryForm { title, text, fields }: StoryForm) -> AnyView {
     let result = memo(move || session.results.read().stories().get(index).cloned());
     let is_changed = memo(move || {
-        let form_answer = session.form_answer.read();
+        let form_answer = session.draft.form_answer.read();
         result.read().iter().flat_map(|result| &result.choices).any(|(name, value)| !form_answer.has(name, value))
     });
     let failure = memo(move || result.get()?.failure);
@@ -70,8 +70,8 @@ fn what_went_wrong(StoryFailure { why, observed, run }: StoryFailure, is_changed
 
 pub(super) fn select_field(session: ExerciseSession, SelectField { name, label, options }: SelectField) -> AnyView {
     let name = StoredValue::new(name);
-    let value = move || session.form_answer.read().fields.get(&*name.read_value()).cloned().unwrap_or_default();
-    let choose = move |value| session.fill(|form_answer| _ = form_answer.fields.insert(name.get_value(), value));
+    let value = move || session.draft.form_answer.read().fields.get(&*name.read_value()).cloned().unwrap_or_default();
+    let choose = move |value| session.draft.fill(|form_answer| _ = form_answer.fields.insert(name.get_value(), value));
     let select = NodeRef::<Select>::new();
     // Keeps the `<select>` and the stored answer equal. `previous_run` is `Some(Some(()))` once the effect has seen the
     // element.
@@ -100,6 +100,7 @@ pub(super) fn select_field(session: ExerciseSession, SelectField { name, label, 
                 class="pick"
                 name=name.get_value()
                 required
+                disabled=session.draft.is_read_only
                 node_ref=select
                 on:change=move |event| choose(event_target_value(&event))
             >

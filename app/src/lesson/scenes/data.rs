@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::stage::run_status::RunStatus;
 
+/// The ending of the id under which the wrong first answer to a question is stored.
+pub const MISS_SUFFIX: &str = "-missed";
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ScenePage {
     pub step: u8,
@@ -232,6 +235,8 @@ pub struct TestForm {
     pub lines: Vec<ListingLine>,
     /// For each choice of `gap`, the line below it. `None` stands for the end of the listing.
     pub below: Vec<Option<Anchor>>,
+    /// The name of the test's first run, which stands for all four choices.
+    pub script: String,
     /// The test as a scenario file.
     pub file: String,
 }
@@ -281,7 +286,7 @@ impl Question {
 
     /// The name under which a wrong first answer to a quiz question is kept.
     pub fn miss_id(&self) -> String {
-        format!("{}-missed", self.id)
+        format!("{}{MISS_SUFFIX}", self.id)
     }
 
     pub fn right(&self) -> impl Iterator<Item = &Choice> {

@@ -35,6 +35,15 @@ pub(crate) async fn send(method: &str, path: &str, body: RequestBody<'_>) -> Res
     response_text(&successful_response(fetch(method, path, body)).await?).await
 }
 
+/// Like [`send`], but a body that the server will never accept is no error, because sending it again would not help.
+pub(crate) async fn deliver(method: &str, path: &str, body: RequestBody<'_>) -> Result<(), Notice> {
+    let response = response(fetch(method, path, body)).await?;
+    if response.ok() || matches!(response.status(), 413 | 422) {
+        return Ok(());
+    }
+    Err(error_notice(response.status(), &response_text(&response).await?))
+}
+
 /// Sends a GET request at once, so that the server works on it before the response is awaited.
 pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<Vec<u8>, Notice>> + use<> {
     let pending = fetch("GET", path, RequestBody::Empty);
@@ -48,9 +57,13 @@ fn fetch(method: &str, path: &str, body: RequestBody<'_>) -> Result<JsFuture, Js
     Ok(window().fetch_with_request(&build_request(method, path, body)?).into())
 }
 
-async fn successful_response(pending: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
+async fn response(pending: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
     let response = pending.map_err(no_answer_notice)?.await.map_err(no_answer_notice)?;
-    let response: web_sys::Response = response.dyn_into().map_err(no_answer_notice)?;
+    response.dyn_into().map_err(no_answer_notice)
+}
+
+async fn successful_response(pending: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
+    let response = response(pending).await?;
     if response.ok() { Ok(response) } else { Err(error_notice(response.status(), &response_text(&response).await?)) }
 }
 

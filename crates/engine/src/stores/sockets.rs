@@ -62,11 +62,15 @@ const PATH_FILE: &str = "sockets";
 /// Removes the temporary socket folder that a crashed lab left behind. The socket folder's path is read from a file in
 /// the directory `data_folder`.
 pub fn remove_left_over(data_folder: &Path) {
-    let Ok(text) = fs::read_to_string(data_folder.join(PATH_FILE)) else { return };
-    let folder = PathBuf::from(text);
-    if has_generated_name(&folder, "aegis-", 8) && folder.is_absolute() {
+    if let Some(folder) = temporary_folder(data_folder) {
         let _ = fs::remove_dir_all(folder);
     }
+}
+
+/// The temporary folder that has the sockets of `data_folder`, if there is one.
+pub fn temporary_folder(data_folder: &Path) -> Option<PathBuf> {
+    let folder = PathBuf::from(fs::read_to_string(data_folder.join(PATH_FILE)).ok()?);
+    (has_generated_name(&folder, "aegis-", 8) && folder.is_absolute() && folder.exists()).then_some(folder)
 }
 
 fn fits_socket_path(folder: &Path) -> bool {

@@ -1,8 +1,7 @@
 //! Parses the homework form. Unlike the usual form parsers, it never replaces invalid characters, because the exact
-//! text is graded. It refuses text that is not UTF-8, contains NUL, or is too long for the exercise.
+//! text is graded. It refuses an answer that is not UTF-8, contains NUL, or is too long for the exercise.
 
-use std::borrow::Cow;
-
+use app::homework::data::MAX_DRAFT_BYTES;
 use app::homework::forms;
 use course::homework::Exercise;
 use percent_encoding::percent_decode;
@@ -12,12 +11,14 @@ pub struct HomeworkForm {
     pub text: String,
     /// Whether to grade the text. If false, the text is only saved as a draft.
     pub grade: bool,
+    /// The revision of the draft from which the learner has edited their way to the text, if they have.
+    pub revision: Option<i64>,
 }
 
-/// Parse the fields `text` and `do` of a URL-encoded form. The choices in a form, such as `story1.renew`, are written
+/// Parse the fields `text`, `do` and `revision` of a URL-encoded form. The choices in a form, such as `story1.renew`, are written
 /// into the text.
 pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
-    let (mut text, mut button) = (None, None);
+    let (mut text, mut button, mut revision) = (None, None, None);
     let mut choices = Vec::new();
     for pair in body.split(|byte| *byte == b'&') {
         let equals = pair.iter().position(|byte| *byte == b'=').unwrap_or(pair.len());
@@ -25,13 +26,13 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
         match name.as_slice() {
             b"text" => text = Some(value),
             b"do" => button = Some(value),
-            _ if name.contains(&b'.') => choices.push((draft(&name, exercise)?, draft(&value, exercise)?)),
+            b"revision" => revision = str::from_utf8(&value).ok().and_then(|digits| digits.parse().ok()),
+            _ if name.contains(&b'.') => choices.push((draft(&name)?, draft(&value)?)),
             _ => {}
         }
     }
     if !choices.is_empty()
-        && let Some(mut form_answer) =
-            forms::parse_answer(exercise, &validate_text(text.as_deref().unwrap_or_default(), exercise)?)
+        && let Some(mut form_answer) = forms::parse_answer(exercise, &draft(text.as_deref().unwrap_or_default())?)
     {
         for (name, value) in choices {
             form_answer.set(name, value);
@@ -44,30 +45,30 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
         Some(b"keep") => false,
         _ => return Err("The server does not know this button. The page may be outdated, so reload it.".to_owned()),
     };
-    let text = if grade { submission(&text, exercise) } else { draft(&text, exercise) }?;
-    Ok(HomeworkForm { text, grade })
+    let text = if grade { submission(&text, exercise) } else { draft(&text) }?;
+    Ok(HomeworkForm { text, grade, revision })
 }
 
 /// Validates the text of a submission before grading.
 pub fn submission(body: &[u8], exercise: &Exercise) -> Result<String, String> {
-    let text = draft(body, exercise)?;
-    if text.trim().is_empty() { Err("The answer is empty.".to_owned()) } else { Ok(text) }
-}
-
-/// Checks a draft, and replaces the CRLF line ends that browsers send in forms.
-pub fn draft(body: &[u8], exercise: &Exercise) -> Result<String, String> {
-    validate_text(body, exercise).map(|text| text.replace("\r\n", "\n"))
-}
-
-fn validate_text<'a>(bytes: &'a [u8], exercise: &Exercise) -> Result<Cow<'a, str>, String> {
-    let text = engine::text::decode(bytes).map_err(|error| format!("The text is invalid: {error}."))?;
+    let text = text_within(body, exercise.language.max_bytes(), "This exercise allows")?;
     if let Some(at) = text.find('\0') {
         return Err(format!("Byte {} is 0. Text must not contain NUL characters.", at + 1));
     }
-    // Browsers send each newline as CRLF, so CRLF counts as one byte towards the size limit.
-    let (length, max) = (text.len() - text.matches("\r\n").count(), exercise.language.max_bytes());
-    if length > max {
-        return Err(format!("The text is too long: {length} bytes. This exercise allows at most {max}."));
+    if text.trim().is_empty() { Err("The answer is empty.".to_owned()) } else { Ok(text) }
+}
+
+/// Postgres cannot store NUL, and one pasted character must not keep a draft from being saved.
+fn draft(body: &[u8]) -> Result<String, String> {
+    Ok(text_within(body, MAX_DRAFT_BYTES, "A draft may have")?.replace('\0', "\u{fffd}"))
+}
+
+/// Also replaces the CRLF line ends that browsers send in forms.
+fn text_within(bytes: &[u8], max: usize, limit_name: &str) -> Result<String, String> {
+    let text = engine::text::decode(bytes).map_err(|error| format!("The text is invalid: {error}."))?;
+    let text = text.replace("\r\n", "\n");
+    if text.len() > max {
+        return Err(format!("The text is too long: {} bytes. {limit_name} at most {max}.", text.len()));
     }
     Ok(text)
 }
@@ -90,7 +91,7 @@ mod tests {
     fn form_fields_are_decoded() {
         let read = |body: &str| read(body.as_bytes(), release());
         let form = read("text=return+%27%C3%BC%27%0D%0A--%2B&do=grade").unwrap();
-        assert_eq!(form, HomeworkForm { text: "return 'ü'\n--+".to_owned(), grade: true });
+        assert_eq!(form, HomeworkForm { text: "return 'ü'\n--+".to_owned(), grade: true, revision: None });
         assert!(!read("do=keep&text=").unwrap().grade);
     }
 
@@ -109,8 +110,8 @@ mod tests {
             let why = read(body.as_bytes(), release()).unwrap_err();
             assert!(why.contains(says), "{body}: {why}");
         }
-        assert!(draft(&[0xff], release()).is_err());
+        assert!(draft(&[0xff]).is_err());
         // Browsers send each newline as CRLF, so CRLF counts as one byte towards the size limit.
-        assert!(read(format!("text={}&do=keep", "%0D%0A".repeat(4096)).as_bytes(), release()).is_ok());
+        assert!(read(format!("text=x{}&do=grade", "%0D%0A".repeat(4095)).as_bytes(), release()).is_ok());
     }
 }

@@ -1,23 +1,16 @@
-//! Fills in the forms of `choose` and `break` for the browser, which can read neither TOML nor a run's moves.
+//! Fills in the form of `break` for the browser, which cannot read a run's moves.
 
 use app::homework::form_answer::FormAnswer;
 use app::homework::forms;
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use course::homework::break_it::moves::PARTS;
 use course::homework::break_it::played;
 
-use super::{find_exercise, form};
+use super::find_exercise;
 use crate::http::App;
 use crate::http::problem::ApiError;
 use crate::http::runs::named_events;
-
-pub(super) async fn of_text(Path(name): Path<String>, body: Bytes) -> Result<Json<FormAnswer>, ApiError> {
-    let exercise = find_exercise(&name)?;
-    let text = form::draft(&body, exercise).map_err(ApiError::Bad)?;
-    forms::parse_answer(exercise, &text).map(Json).ok_or(ApiError::NotFound("form"))
-}
 
 pub(super) async fn of_run(
     State(app): State<App>,

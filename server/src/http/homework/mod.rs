@@ -4,20 +4,21 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /homework`, `/homework/{exercise}`, `/homework/proved` | pages |
-//! | `GET /homework/{exercise}?attempt=N`, `?text=starter` | the page with an earlier attempt or the original text |
+//! | `GET /homework/{exercise}?attempt=N`, `?replaced=ID`, `?text=starter` | the page with that text, read-only |
 //! | `GET /homework/your-lock/after/{run}` | a redirect to the night that follows this one |
-//! | `POST /homework/{exercise}` | a form with `text` and `do`: `grade`, or `keep` to save the draft |
-//! | `PUT /api/homework/{exercise}/draft` | save the body (UTF-8 text) as the draft |
+//! | `POST /homework/{exercise}` | a form with `text`, `revision` and `do`: `grade`, or `keep` to only save the draft |
+//! | `PUT /api/homework/{exercise}/draft` | save that form as the draft |
+//! | `GET /api/homework/{exercise}/draft` | the draft, and the drafts that it has replaced |
 //! | `POST /api/homework/{exercise}/grading` | start grading the body (UTF-8 text) |
 //! | `GET /api/homework/{exercise}/grading` | the progress of the grading, or `null` when it has ended |
 //! | `GET /api/homework/{exercise}/results` | the latest result and the list of attempts |
 //! | `GET /api/homework/{exercise}/attempts/{number}` | that answer as a file for `aegis grade` |
 //! | `GET /api/homework/answers.zip` | such a file for each exercise |
 //! | `POST /api/homework/{exercise}/cases/{case}` | the steps of one test case, run with the body (UTF-8 text) |
-//! | `POST /api/homework/{exercise}/sheet` | the form, filled in from the body (UTF-8 text) |
 //! | `GET /api/homework/break/played/{part}/{run}` | the form, with the moves of a run as that part |
 
 mod downloads;
+mod drafts;
 mod form;
 mod form_answers;
 mod nights;
@@ -28,10 +29,10 @@ pub use submissions::Submissions;
 
 use app::Page;
 use app::homework::content::ExerciseText;
-use app::homework::data::{ExerciseResults, Grading};
+use app::homework::data::{EarlierAnswer, ExerciseResults, Grading};
 use app::homework::summary::{self, HomeworkSummary};
 use app::homework::{
-    BestPass, ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, PassedAnswers, SubmissionView,
+    BestPass, ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, PassedAnswers, SubmissionView, forms,
 };
 use app::run::test_case;
 use axum::body::Bytes;
@@ -44,6 +45,7 @@ use course::homework::{Exercise, Graded, exercise, named_cases};
 use engine::error::LabError;
 use serde::Deserialize;
 
+use self::scripts::ScriptAnswers;
 use self::submissions::SubmitError;
 use super::App;
 use super::learner::Learner;
@@ -69,8 +71,7 @@ pub fn router() -> Router<App> {
         .route("/api/homework/{exercise}/cases/{case}", post(play_case));
     let submissions = rate_limited(submissions, SUBMISSION_BURST, SUBMISSION_INTERVAL_MS);
     let drafts = Router::new()
-        .route("/api/homework/{exercise}/draft", put(save_draft))
-        .route("/api/homework/{exercise}/sheet", post(form_answers::of_text))
+        .route("/api/homework/{exercise}/draft", put(drafts::save))
         .route("/api/homework/{exercise}/played/{part}/{run}", get(form_answers::of_run));
     let drafts = rate_limited(drafts, DRAFT_BURST, 1000 / DRAFTS_PER_SECOND);
     Router::new()
@@ -78,6 +79,7 @@ pub fn router() -> Router<App> {
         .route(summary::PATH, get(summary_page))
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
+        .route("/api/homework/{exercise}/draft", get(drafts::show))
         .route("/api/homework/{exercise}/results", get(results))
         .route("/api/homework/{exercise}/attempts/{number}", get(downloads::download_attempt))
         .route("/api/homework/answers.zip", get(downloads::download_all))
@@ -88,10 +90,7 @@ pub fn router() -> Router<App> {
 
 impl From<SubmitError> for ApiError {
     fn from(error: SubmitError) -> Self {
-        match error {
-            SubmitError::AlreadyGrading(_) => ApiError::Conflict(error.to_string()),
-            SubmitError::Lab(error) => ApiError::lab(error),
-        }
+        ApiError::Conflict(error.to_string())
     }
 }
 
@@ -118,6 +117,7 @@ async fn summary_page(State(app): State<App>, learner: Learner) -> Response {
 #[derive(Deserialize)]
 struct Params {
     attempt: Option<u32>,
+    replaced: Option<i64>,
     text: Option<String>,
 }
 
@@ -130,22 +130,7 @@ async fn page(
     let page = async {
         let exercise = find_exercise(&name)?;
         let page = load(&app, &learner, exercise).await.map_err(ApiError::lab)?;
-        match (params.attempt, params.text.as_deref()) {
-            (Some(number), _) => {
-                let attempt = page.attempts.iter().find(|attempt| attempt.number == number).cloned();
-                let attempt = attempt.ok_or(ApiError::NotFound("attempt"))?;
-                // The editor shows an old submission instead of the draft, so hide the draft's save time.
-                let text = attempt.text.clone();
-                Ok(ExercisePage { text, saved_ms: None, hides_draft: true, shown: Some(attempt), ..page })
-            }
-            (None, Some("starter")) => {
-                let control = app.homework.control().await.map_err(ApiError::lab)?;
-                let text = scripts::opening_text(&control, &learner.0, exercise, None).await.map_err(ApiError::lab)?;
-                let text = scripts::with_settings_of(&page.text, exercise, text);
-                Ok(ExercisePage { text, saved_ms: None, hides_draft: true, shown: None, ..page })
-            }
-            (None, _) => Ok(page),
-        }
+        with_earlier_answer(&app, &learner, page, params).await
     };
     match page.await {
         Ok(page) => {
@@ -157,16 +142,47 @@ async fn page(
     }
 }
 
+/// Shows the text that the address names in place of the draft, if it names one.
+async fn with_earlier_answer(
+    app: &App,
+    learner: &Learner,
+    page: ExercisePage,
+    params: Params,
+) -> Result<ExercisePage, ApiError> {
+    let control = app.homework.control().await.map_err(ApiError::lab)?;
+    let (name, text, shown) = if let Some(number) = params.attempt {
+        let attempt = page.attempts.iter().find(|attempt| attempt.number == number);
+        let attempt = attempt.ok_or(ApiError::NotFound("attempt"))?;
+        (
+            attempt.counted.map_or("an earlier answer".to_owned(), |_| attempt.name()),
+            attempt.text.clone(),
+            Some(attempt.clone()),
+        )
+    } else if let Some(id) = params.replaced {
+        let all = control.replaced_drafts(&learner.0, page.exercise.slug).await.map_err(ApiError::lab)?;
+        let replaced = all.into_iter().find(|replaced| replaced.id == id).ok_or(ApiError::NotFound("draft"))?;
+        ("a replaced draft".to_owned(), replaced.text, None)
+    } else if params.text.as_deref() == Some("starter") {
+        let answers = ScriptAnswers::load(&control, &learner.0, page.exercise).await.map_err(ApiError::lab)?;
+        ("the starter code".to_owned(), answers.starter(&page.draft.answer.text), None)
+    } else {
+        return Ok(page);
+    };
+
+    let earlier = Some(EarlierAnswer { name, answer: forms::answer(page.exercise, &text) });
+    Ok(ExercisePage { earlier, shown, ..page })
+}
+
 /// Handles the homework form: saves the draft or grades the submission.
 async fn submit_form(State(app): State<App>, Path(name): Path<String>, learner: Learner, body: Bytes) -> Response {
     let result = async {
         let exercise = find_exercise(&name)?;
         let form = form::read(&body, exercise).map_err(ApiError::Bad)?;
+        drafts::store(&app, &learner, exercise, &form).await.map_err(ApiError::lab)?;
         if !form.grade {
-            store_draft(&app, &learner, exercise, &form.text).await?;
             return Ok(Redirect::to(&format!("/homework/{name}")).into_response());
         }
-        let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text).await?;
+        let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text)?;
         grading.await.map_err(ApiError::lab)??;
         Ok::<_, ApiError>(Redirect::to(&format!("/homework/{name}#h-result")).into_response())
     };
@@ -181,7 +197,7 @@ async fn start_grading(
 ) -> Result<StatusCode, ApiError> {
     let exercise = find_exercise(&name)?;
     let text = form::submission(&body, exercise).map_err(ApiError::Bad)?;
-    app.homework.submit(app.archive.clone(), &learner.0, exercise, text).await?;
+    app.homework.submit(app.archive.clone(), &learner.0, exercise, text)?;
     Ok(StatusCode::ACCEPTED)
 }
 
@@ -230,23 +246,6 @@ async fn with_steps(app: &App, mut page: ExercisePage) -> ExercisePage {
     page
 }
 
-async fn save_draft(
-    State(app): State<App>,
-    Path(name): Path<String>,
-    learner: Learner,
-    body: Bytes,
-) -> Result<StatusCode, ApiError> {
-    let exercise = find_exercise(&name)?;
-    let text = form::draft(&body, exercise).map_err(ApiError::Bad)?;
-    store_draft(&app, &learner, exercise, &text).await?;
-    Ok(StatusCode::NO_CONTENT)
-}
-
-async fn store_draft(app: &App, learner: &Learner, exercise: &Exercise, text: &str) -> Result<(), ApiError> {
-    let control = app.homework.control().await.map_err(ApiError::lab)?;
-    control.save_draft(&learner.0, exercise.slug, text).await.map_err(ApiError::lab)
-}
-
 /// The learner's progress with all exercises.
 pub(super) async fn homework_progress(app: &App, learner: &Learner) -> Result<HomeworkProgress, LabError> {
     Ok(to_progress(app.homework.control().await?.homework(&learner.0).await?))
@@ -280,7 +279,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
     // next poll gets the result.
     let grading = app.homework.progress(&learner.0, exercise);
     let control = app.homework.control().await?;
-    let draft = control.draft(&learner.0, exercise.slug).await?;
+    let draft = drafts::state(&control, learner, exercise).await?;
     let rows = control.homework(&learner.0).await?;
     let exercise_row = rows.iter().find(|row| row.exercise == exercise.slug);
     let submission_count = exercise_row.map_or(0, |row| u32::try_from(row.submissions).unwrap_or_default());
@@ -296,14 +295,11 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
         SubmissionView { number, counted, at_ms: submitted_at.timestamp_millis(), graded, text }
     });
     let attempts: Vec<SubmissionView> = attempts.collect();
-    let text = scripts::opening_text(&control, &learner.0, exercise, draft.as_ref()).await?;
     Ok(ExercisePage {
         exercise,
         progress: homework_progress,
-        // A text with a newer script in it is not the saved draft.
-        saved_ms: draft.filter(|draft| draft.text == text).map(|draft| draft.saved_at.timestamp_millis()),
-        hides_draft: false,
-        text,
+        draft,
+        earlier: None,
         shown: attempts.first().cloned(),
         attempts,
         grading,

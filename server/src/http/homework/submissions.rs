@@ -12,6 +12,8 @@ use engine::lab::Lab;
 use grader::{GradingProgress, SaveRun};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
@@ -21,18 +23,14 @@ pub struct Submissions {
     lab: Arc<Lab>,
     /// The exercise and progress of each submission that is being graded, keyed by learner id.
     grading: Mutex<BTreeMap<String, (&'static Exercise, GradingProgress)>>,
+    tasks: TaskTracker,
+    shutdown: CancellationToken,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub enum SubmitError {
-    #[error(
-        "Your submission to \u{201c}{0}\u{201d} is still being graded. Wait for its result. Your text is saved as \
-         the draft."
-    )]
+    #[error("Your submission to \u{201c}{0}\u{201d} is still being graded. Wait for its result. Your draft is kept.")]
     AlreadyGrading(&'static str),
-    /// The draft could not be stored in the lab's database.
-    #[error(transparent)]
-    Lab(#[from] LabError),
 }
 
 /// Removes a learner's entry from [`Submissions::grading`] when dropped.
@@ -49,7 +47,14 @@ impl Drop for GradingGuard {
 
 impl Submissions {
     pub fn new(lab: Arc<Lab>) -> Submissions {
-        Submissions { lab, grading: Mutex::default() }
+        Submissions { lab, grading: Mutex::default(), tasks: TaskTracker::new(), shutdown: CancellationToken::new() }
+    }
+
+    /// Ends all gradings, so that none starts a store in a lab that has closed.
+    pub async fn close(&self) {
+        self.shutdown.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
     }
 
     pub fn lab(&self) -> &Lab {
@@ -66,26 +71,26 @@ impl Submissions {
         grading.get(learner).filter(|(graded, _)| graded.slug == exercise.slug).map(|(_, progress)| progress.get())
     }
 
-    /// Saves the text as the draft, and starts a task that grades it. The task stores the result even if the client
+    /// Starts a task that grades the text. The task stores the result even if the client
     /// disconnects.
-    pub async fn submit(
+    pub fn submit(
         self: &Arc<Self>,
         archive: RunArchive,
         learner: &str,
         exercise: &'static Exercise,
         text: String,
     ) -> Result<JoinHandle<Result<(), RunArchiveError>>, SubmitError> {
-        // Save the draft first, so that the text is not lost if another submission is still being graded.
-        self.control().await?.save_draft(learner, exercise.slug, &text).await?;
         let progress = GradingProgress::of_learner(learner, save_run(archive.clone(), learner.to_owned()));
         match self.grading.lock().entry(learner.to_owned()) {
             Entry::Occupied(other) => return Err(SubmitError::AlreadyGrading(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
         }
         let guard = GradingGuard { submissions: self.clone(), learner: learner.to_owned() };
-        Ok(tokio::spawn(async move {
-            let (lab, learner) = (&guard.submissions.lab, &guard.learner);
-            let graded = grader::grade_with_progress(lab, exercise, text.as_bytes(), &progress).await;
+        Ok(self.tasks.spawn(async move {
+            let Submissions { lab, shutdown, .. } = &*guard.submissions;
+            let learner = &guard.learner;
+            let grading = grader::grade_with_progress(lab, exercise, text.as_bytes(), &progress);
+            let Some(graded) = shutdown.run_until_cancelled(Box::pin(grading)).await else { return Ok(()) };
             let stored = store_submission(lab, &archive, learner, exercise, &text, graded).await;
             drop(guard);
             stored.map(drop).inspect_err(|error| tracing::error!(%error, "a homework result could not be stored"))

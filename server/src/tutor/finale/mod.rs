@@ -17,7 +17,14 @@ use super::{Tutor, TutorError};
 use crate::control::Control;
 use crate::control::lesson::ProofRow;
 
-const PROGRESS_KEY: &str = "lesson/fix/bench";
+pub(crate) const PROGRESS_KEY: &str = "lesson/fix/bench";
+
+/// Whether the learner has only looked at the finale.
+pub(super) fn is_untouched(stored: &serde_json::Value) -> bool {
+    let progress: FinaleProgress = serde_json::from_value(stored.clone()).unwrap_or_default();
+    let has_no_switch = [progress.switches, progress.previous_switches] == [Switches::default(); 2];
+    has_no_switch && progress.goal == Goal::default()
+}
 
 #[derive(Clone)]
 pub struct Finale {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use app::run::puzzle::{self, PuzzleMove, PuzzleRound, PuzzleState, sends_message};
 use app::run::state::RunProjection;
-use app::run::state::controls::as_named;
+use app::run::state::controls::{self, as_named};
 use course::lesson::puzzle::{Approach, Move, Puzzle, PuzzleStatus, Remedy};
 use domain::action::Action;
 use domain::ids::Endpoint;
@@ -20,6 +20,8 @@ use serde::{Deserialize, Serialize};
 use crate::tutor::service::{TutorError, bad_request};
 
 const MAX_MOVES: usize = 60;
+/// Losing a request takes three actions, and time may pass before each.
+const MAX_ACTIONS_PER_MOVE: usize = 6;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -117,6 +119,47 @@ impl SavedGame {
             }
             PuzzleMove::Lose { .. } | PuzzleMove::RestartNode(_) => Err(refused()),
         }
+    }
+
+    /// The game as a progress file has it. Anyone can edit such a file, so it keeps only moves that a board can make.
+    pub fn portable(mut self, puzzle: &Puzzle) -> SavedGame {
+        let is_possible = |action: &Action| {
+            let is_of_board = match action {
+                Action::Step { .. } | Action::Cut(_) | Action::Heal { .. } | Action::LoseReply(_) => true,
+                Action::Node(_) | Action::Elapse { .. } | Action::PassTime { .. } => true,
+                _ => puzzle.allows(action),
+            };
+            is_of_board && scenario::action::read_json(&controls::request(action)).is_ok()
+        };
+        let can_be_played = |moves: &[Move], times: &[(usize, Action)]| {
+            let actions =
+                moves.iter().flat_map(|game_move| &game_move.actions).chain(times.iter().map(|(_, time)| time));
+            actions.clone().count() <= MAX_MOVES * MAX_ACTIONS_PER_MOVE && actions.into_iter().all(is_possible)
+        };
+
+        self.run.clear();
+        if !can_be_played(&self.moves, &self.times) {
+            self.begin(PuzzleRound::Own, Vec::new());
+        }
+        if !can_be_played(&self.winning_moves, &self.winning_times) {
+            (self.winning_moves, self.winning_times) = (Vec::new(), Vec::new());
+        }
+        self
+    }
+
+    /// Adds what was found in an imported game. Its moves count only if this one has only been looked at.
+    pub fn merge(mut self, imported: SavedGame) -> SavedGame {
+        if self.moves.is_empty() && !self.is_done() && (imported.is_done() || !imported.moves.is_empty()) {
+            return imported;
+        }
+
+        if self.winning_moves.is_empty() {
+            (self.winning_moves, self.winning_times) = (imported.winning_moves, imported.winning_times);
+        }
+        self.found_approaches.extend(imported.found_approaches);
+        self.shown_approaches.extend(imported.shown_approaches);
+        self.has_seen_remedy |= imported.has_seen_remedy;
+        self
     }
 
     /// Remembers what the moves have achieved.

@@ -25,12 +25,12 @@ fn press(learner: &Learner, step: u8, fields: &[(&str, &str)]) {
     assert_eq!(answer.status, 303, "{fields:?}: {}", answer.body);
 }
 
-fn learned(learner: &Learner, step: u8) -> LearnerState {
+pub fn learned(learner: &Learner, step: u8) -> LearnerState {
     learner.json(&format!("/api/lesson/steps/{step}"))
 }
 
 /// Plays a scene to its end, and keeps its result.
-fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
+pub fn play(learner: &Learner, step: u8, scene: &SceneData) -> LearnerState {
     play_run(learner, step, scene, &scene.runs[0].script)
 }
 
@@ -239,7 +239,14 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
         assert!(given.contains(hint.unwrap_or_default()), "{choices:?}: {given}");
         assert_eq!(learned.done.contains("f"), hint.is_none(), "{choices:?}");
     }
-    let file = learner.press("/lesson/7", "save=test");
+
+    // The learner changes the fault without running the test, and comes back to the runs from another tab.
+    build_test(&learner, ["no-check", "crash", "end", "once"]);
+    press(&learner, 7, &[("scene", "a")]);
+    press(&learner, 7, &[("scene", "test")]);
+    let shown = learned(&learner, 7);
+    assert_eq!(shown.run.unwrap().status, RunStatus::Ended);
+    let file = learner.press("/lesson/7", &form(&[("save", &shown.test.unwrap().script)]));
     assert_eq!(file.header("content-disposition"), Some("attachment; filename=\"my-test.toml\""));
     assert!(file.body.contains("foreign_releases = 0") && file.body.contains("plain-del"), "{}", file.body);
 }

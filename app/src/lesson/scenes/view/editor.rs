@@ -38,7 +38,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
                 <h2><label for="own-t">"Your scenario"</label></h2>
                 <span class="grow"></span>
                 {submit(QUIET_BUTTON, "save", "own", "Save as file")}
-                {import_button("Import a run", "/api/runs/import", state.remote.error, Callback::new(move |()| state.remote.refresh()))}
+                {import_button("Import a run", "/api/runs/import", state.remote.error, Callback::new(move |_| state.remote.refresh()))}
             </header>
             <textarea
                 id="own-t"

@@ -39,9 +39,11 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
     let mut buttons = next_buttons(state);
     buttons.extend(scene.follow_up.iter().map(|(id, label)| submit("btn", "scene", id, label)));
     buttons.push(again_button);
-    match is_test {
-        true => buttons.extend([submit("btn", "save", "test", "Save as file"), change_test_button(QUIET_BUTTON)]),
-        false => buttons.push(submit(QUIET_BUTTON, "open", &run.script, "Run again")),
+    match learner.test.as_ref().filter(|_| is_test) {
+        Some(test) => {
+            buttons.extend([submit("btn", "save", &test.script, "Save as file"), change_test_button(QUIET_BUTTON)])
+        }
+        None => buttons.push(submit(QUIET_BUTTON, "open", &run.script, "Run again")),
     }
     let head = view! {
         <div class="dock-side">
@@ -56,6 +58,15 @@ pub(super) fn retry(state: SceneState) -> AnyView {
     let (Some(RunStatus::Failed(why)), Some(run)) = (state.status(), state.learner.read().run.clone()) else {
         return ().into_any();
     };
+    if state.is_saved() {
+        let mut buttons = next_buttons(state);
+        buttons.push(submit("btn", "open", &run.script, "Run again"));
+        let text =
+            view! { <p class="dock-text">"You have finished this scene, but its run is not on this server."</p> };
+        return (heading("Done", &state.scene(|scene| scene.headline.clone())), body((text, actions(state, buttons))))
+            .into_any();
+    }
+
     let again_button = submit(MAIN_BUTTON, "open", &run.script, "Run again");
     (heading("This run doesn’t count", &escaped(&why)), body(actions(state, vec![again_button]))).into_any()
 }
