@@ -12,6 +12,7 @@ use domain::setup::Setup;
 use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
+use super::export_sizes::PartSizes;
 use super::log::RunId;
 use crate::text::{JsonError, from_json};
 
@@ -30,9 +31,6 @@ const MAX_EVENTS: usize = 250_000;
 const MAX_ATTEMPTS: usize = 20_000;
 /// An application's run may be this many times as large, because each item of each tick is an attempt.
 const APPLICATION_SCALE: usize = 5;
-/// The largest real event names the thousand items of an application's tick.
-const MAX_EVENT_BYTES: usize = 2 << 20;
-const MAX_SCENARIO_BYTES: usize = 8 << 20;
 /// Longest allowed name or title, in characters.
 const MAX_TEXT_CHARS: usize = 200;
 
@@ -47,30 +45,6 @@ pub struct Export {
     /// The complete log.
     pub events: Vec<Arc<Event>>,
     pub verdict: Verdict,
-}
-
-/// The sizes of a file's parts. Parsing an event takes many times its size for a moment, so they are checked first.
-#[derive(Deserialize)]
-struct PartSizes {
-    #[serde(default)]
-    scenario: JsonSize,
-    events: Vec<JsonSize>,
-}
-
-impl PartSizes {
-    fn is_too_large(&self) -> bool {
-        self.scenario.0 > MAX_SCENARIO_BYTES || self.events.iter().any(|event| event.0 > MAX_EVENT_BYTES)
-    }
-}
-
-/// The length of a value's text, in bytes.
-#[derive(Default)]
-struct JsonSize(usize);
-
-impl<'de> Deserialize<'de> for JsonSize {
-    fn deserialize<D: serde::Deserializer<'de>>(json: D) -> Result<Self, D::Error> {
-        Ok(JsonSize(<&serde_json::value::RawValue>::deserialize(json)?.get().len()))
-    }
 }
 
 /// Why a file cannot be imported.
@@ -98,12 +72,11 @@ impl Export {
 
     /// Parses and validates an exported run, and recomputes its verdict.
     pub fn read(json: &[u8]) -> Result<Export, ImportError> {
-        if from_json(json).is_ok_and(|sizes: PartSizes| sizes.is_too_large()) {
-            return Err(ImportError::Log("an event or the scenario is larger than any that the lab writes"));
-        }
-
-        let mut export: Export = match from_json(json) {
-            Ok(export) => export,
+        let parsed =
+            from_json(json).and_then(|sizes: PartSizes| (!sizes.is_too_large()).then(|| from_json(json)).transpose());
+        let mut export: Export = match parsed {
+            Ok(Some(export)) => export,
+            Ok(None) => return Err(ImportError::Log("a part of it is larger than any that the lab writes")),
             Err(error) => {
                 // A newer file may have other fields, so its version explains more than they do.
                 if let Ok(Header { format }) = from_json(json) {
@@ -359,5 +332,9 @@ mod tests {
         assert!(refusal("0,", 500_000).contains("far more values"));
         assert!(refusal("{\"\":1000000000000},", 100_000).contains("far more values"));
         assert!(refusal("1000000000000,", 200_000).contains("larger than any"));
+
+        let row = format!("\"kind\":\"ended\",\"row\":{{\"x\":[{}0]}}", "{\"a\":1},".repeat(20_000));
+        let nested = Export::read(file.replace("\"kind\":\"ended\"", &row).as_bytes());
+        assert!(nested.unwrap_err().to_string().contains("larger than any"));
     }
 }

@@ -47,6 +47,7 @@ mod enforcer;
 pub mod environment;
 pub mod error;
 pub mod export;
+mod export_sizes;
 mod fast_replay;
 pub mod faults;
 pub mod journal;
