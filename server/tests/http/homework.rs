@@ -364,7 +364,7 @@ fn your_lock_takes_over_only_passing_answers_and_keeps_its_own_changes() {
     assert!(page().contains("first acquire") && !page().contains("return 43"));
 
     // A page that was opened before this pass saves the script that it has shown.
-    pass(&acquire::EXERCISE, "second acquire");
+    let second = pass(&acquire::EXERCISE, "second acquire");
     let later = [&fields[..], &[("settings.done_mark", "true")]].concat();
     assert_eq!(learner.ask("POST", "/homework/your-lock", FORM, &learner::form(&later)).status, 303);
     pass(&release::EXERCISE, "first release");
@@ -372,6 +372,16 @@ fn your_lock_takes_over_only_passing_answers_and_keeps_its_own_changes() {
     assert!(page().contains("second acquire") && page().contains("return 42") && !page().contains("first release"));
     let page = learner.page("/homework/your-lock?text=starter");
     assert!(page.contains("first release") && page.contains("wait_ms = 30000") && !page.contains(">10 min<"));
+
+    let page_after_saving = |script: &str| {
+        let fields = learner::form(&[("scripts.acquire", script), ("do", "keep")]);
+        assert_eq!(learner.ask("POST", "/homework/your-lock", FORM, &fields).status, 303);
+        learner.page("/homework/your-lock")
+    };
+    pass(&acquire::EXERCISE, "third acquire");
+    assert!(page_after_saving(&second).contains("third acquire"), "the page had filled that script in");
+    let edited = page_after_saving("return 43");
+    assert!(edited.contains("return 43") && !edited.contains("third acquire"), "an edit may equal an attempt");
 }
 
 #[test]
