@@ -57,7 +57,7 @@ pub struct ReplacedLine {
     /// As used in `?replaced=`.
     pub id: i64,
     pub date: String,
-    /// The start of its first line that the draft lacks.
+    /// The start of its first line that the draft lacks, or else of its first line.
     pub excerpt: String,
 }
 
@@ -65,7 +65,7 @@ pub struct ReplacedLine {
 impl ReplacedLine {
     pub fn new(id: i64, at_ms: i64, text: &str, draft: &str) -> ReplacedLine {
         const MAX_EXCERPT_CHARS: usize = 60;
-        let own_line = text.lines().find(|line| !draft.contains(line)).unwrap_or_default();
+        let own_line = text.lines().find(|line| !draft.contains(line)).or(text.lines().next()).unwrap_or_default();
         let excerpt = own_line.trim().chars().take(MAX_EXCERPT_CHARS).collect();
         ReplacedLine { id, date: crate::ui::words::date(at_ms), excerpt }
     }

@@ -50,7 +50,6 @@ struct SyncState {
     /// The keys of the copies that earlier pages have left, oldest first.
     left_over: Vec<String>,
     is_unsaved: bool,
-    has_copy: bool,
     /// Whether the server may know something that the page does not.
     is_stale: bool,
     is_running: bool,
@@ -177,11 +176,6 @@ impl Draft {
     }
 
     async fn send_text(self) -> Result<(), Notice> {
-        // A page that has opened since has sent the copy, and the learner may have gone on there.
-        if self.state.with_value(|state| state.has_copy && stored(&state.key).is_none()) {
-            self.state.update_value(|state| (state.is_unsaved, state.has_copy) = (false, false));
-            return Ok(());
-        }
         if self.is_too_long() {
             return Ok(());
         }
@@ -241,9 +235,8 @@ impl Draft {
         let Some(storage) = storage().filter(|_| !key.is_empty()) else { return };
         if !is_unsaved {
             _ = storage.remove_item(&key);
-            self.state.write_value().has_copy = false;
         } else if !self.is_too_long() {
-            self.state.write_value().has_copy = storage.set_item(&key, &self.request_body()).is_ok();
+            _ = storage.set_item(&key, &self.request_body());
         }
     }
 }
