@@ -8,7 +8,7 @@ use crate::learner::Learner;
 /// Waits until a switch is on and all nights have a result. Inconclusive nights are run again.
 pub async fn scores(learner: &Learner, switch: &str, score: &str) {
     let script = format!(
-        "document.querySelector('.fix[data-ready] [value=again]:not([hidden])')?.click();
+        "document.querySelector('.fix[data-ready] .btn-main[value=again]')?.click();
          return !!document.querySelector('.fix[data-ready]:not(:has(.oc-unsure)) [value={switch}][aria-checked=true]')"
     );
     learner.until_within(LIMIT, switch, &script).await;
