@@ -65,7 +65,11 @@ pub struct ReplacedLine {
 impl ReplacedLine {
     pub fn new(id: i64, at_ms: i64, text: &str, draft: &str) -> ReplacedLine {
         const MAX_EXCERPT_CHARS: usize = 60;
-        let own_line = text.lines().find(|line| !draft.contains(line)).or(text.lines().next()).unwrap_or_default();
+        let own_line = text
+            .lines()
+            .find(|line| draft.lines().all(|other| other != *line))
+            .or(text.lines().next())
+            .unwrap_or_default();
         let excerpt = own_line.trim().chars().take(MAX_EXCERPT_CHARS).collect();
         ReplacedLine { id, date: crate::ui::words::date(at_ms), excerpt }
     }

@@ -140,7 +140,8 @@ impl Draft {
             let result = if has_left_over {
                 self.send_left_over().await
             } else if is_unsaved && self.is_too_long() {
-                let detail = format!("A draft may have {MAX_DRAFT_BYTES} bytes. Shorten it.");
+                let detail =
+                    format!("It has {} bytes. Shorten it to {MAX_DRAFT_BYTES}.", self.text.read_untracked().len());
                 self.problem.set(Some(Notice { title: "The text is too long".to_owned(), detail }));
                 break;
             } else if is_unsaved {
@@ -154,7 +155,7 @@ impl Draft {
 
             self.is_offline.set(result.is_err());
             let has_work = self.state.with_value(|state| state.is_unsaved || !state.left_over.is_empty());
-            self.problem.set(result.clone().err().filter(|_| has_work));
+            self.problem.set(result.clone().err().filter(|_| has_work).map(with_remedy));
             if result.is_err() {
                 sleep(RETRY_MS).await;
             }
@@ -165,14 +166,29 @@ impl Draft {
     async fn send_left_over(self) -> Result<(), Notice> {
         let key = self.state.read_value().left_over[0].clone();
         if let Some(body) = stored(&key) {
-            http::deliver("PUT", &self.api_path(), RequestBody::Text(&body)).await?;
+            let is_handed_over = match long_answer(&body) {
+                Some((answer, revision)) => self.take_over(answer, revision),
+                None => http::deliver("PUT", &self.api_path(), RequestBody::Text(&body)).await.map(|()| true)?,
+            };
             // Its page may still be open, and have a newer text by now.
-            if stored(&key) == Some(body) {
+            if is_handed_over && stored(&key) == Some(body) {
                 _ = storage().map(|storage| storage.remove_item(&key));
             }
         }
         self.state.write_value().left_over.remove(0);
         Ok(())
+    }
+
+    /// Puts a text that the server would refuse back into the editor, unless that has other work in it.
+    fn take_over(self, answer: Answer, revision: i64) -> bool {
+        if self.is_read_only || self.state.read_value().is_unsaved {
+            return false;
+        }
+
+        self.revision.set(revision);
+        self.form_answer.set(answer.form);
+        self.edit(answer.text);
+        true
     }
 
     async fn send_text(self) -> Result<(), Notice> {
@@ -226,7 +242,14 @@ impl Draft {
 
     fn request_body(self) -> String {
         let text = js_sys::encode_uri_component(&self.text.read_untracked());
-        format!("do=keep&revision={}&text={}", self.revision.get_untracked(), String::from(text))
+        let body = format!("do=keep&revision={}&text={}", self.revision.get_untracked(), String::from(text));
+        if !self.is_too_long() {
+            return body;
+        }
+
+        // Only the server can fill in a form from its text, and it never gets this one.
+        let form = serde_json::to_string(&*self.form_answer.read_untracked()).unwrap_or_default();
+        format!("{body}&form={}", String::from(js_sys::encode_uri_component(&form)))
     }
 
     /// Makes the storage hold the text exactly while the server lacks it.
@@ -235,10 +258,26 @@ impl Draft {
         let Some(storage) = storage().filter(|_| !key.is_empty()) else { return };
         if !is_unsaved {
             _ = storage.remove_item(&key);
-        } else if !self.is_too_long() {
+        } else {
             _ = storage.set_item(&key, &self.request_body());
         }
     }
+}
+
+/// The usual advice is to try again, which the page does by itself.
+fn with_remedy(notice: Notice) -> Notice {
+    if notice.title != http::NO_ANSWER_TITLE {
+        return notice;
+    }
+    Notice { detail: "This browser keeps your text, and sends it when the server is back.".to_owned(), ..notice }
+}
+
+/// The answer and the revision in a copy, if it is too long to be saved.
+fn long_answer(body: &str) -> Option<(Answer, i64)> {
+    let fields = web_sys::UrlSearchParams::new_with_str(body).ok()?;
+    let text = fields.get("text").filter(|text| text.len() > MAX_DRAFT_BYTES)?;
+    let form = fields.get("form").and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
+    Some((Answer { text, form }, fields.get("revision")?.parse().ok()?))
 }
 
 /// Returns the browser's local storage, or `None` if it is disabled.

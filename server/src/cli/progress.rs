@@ -1,6 +1,8 @@
 //! `aegis progress`: lists the learners of a data folder or database, and writes the progress file of one. It is for
 //! someone who has lost the cookie. A learner's id is a credential, so only its start is ever shown.
 
+use std::fs::File;
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -20,7 +22,7 @@ pub struct Args {
     /// Print the progress file of the learner whose id starts like this (default: list the learners).
     #[arg(value_name = "LEARNER")]
     learner: Option<String>,
-    /// Write the progress file here instead.
+    /// Write the progress to this new file instead.
     #[arg(long, value_name = "FILE", requires = "learner")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -107,8 +109,9 @@ async fn export(control: &Control, prefix: &str, out: Option<&PathBuf>) -> Resul
         output::line(file);
         return Ok(());
     };
-    std::fs::write(out, file.to_string())
-        .map_err(|error| ProgressError::Usage(format!("{}: {error}", out.display())))?;
+    // An earlier file may be the only copy of other progress.
+    let written = File::create_new(out).and_then(|mut new| new.write_all(file.to_string().as_bytes()));
+    written.map_err(|error| ProgressError::Usage(format!("{}: {error}. Choose another name", out.display())))?;
     output::line(format_args!("Wrote {}. To use it, press Import on /lesson.", out.display()));
     Ok(())
 }

@@ -197,6 +197,21 @@ async fn a_text_is_sent_again_when_the_server_is_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_text_that_is_too_long_to_be_saved_outlasts_a_reload() {
+    let lab = Served::start();
+    for (exercise, editor) in [("release", "h-text"), ("your-lock", "h-renew")] {
+        let tabs = Tabs::open(&lab, exercise).await;
+        tabs.type_line(editor, &format!("mine {}", "z".repeat(21_000))).await;
+        tabs.one.wait_for_text("#h-error", "too long").await;
+        tabs.one.refresh().await;
+        tabs.until_editor_has(editor, "mine z").await;
+        tabs.one.wait_for_text("#h-error", "too long").await;
+        tabs.one.close().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn a_text_outlasts_a_wasm_that_fails() {
     let lab = Served::start();
     let tabs = Tabs::open(&lab, "release").await;

@@ -202,6 +202,10 @@ fn the_command_gives_progress_back_whether_or_not_the_lab_runs() {
         assert_eq!(serde_json::from_str::<Value>(&progress_command(lab.data.path(), &[&id[..8]]).1).unwrap(), file);
     }
 
+    let out = lab.data.path().join("progress.json");
+    let write = || progress_command(lab.data.path(), &[&id[..8], "--out", out.to_str().unwrap()]).0;
+    assert_eq!([write(), write()], [Some(0), Some(2)], "no file is overwritten");
+
     for (prefix, says) in [("zz", "no learner has"), ("", "several learners have")] {
         let (code, message) = progress_command(lab.data.path(), &[prefix]);
         assert!(code == Some(2) && message.contains(says), "{message}");

@@ -6,6 +6,7 @@ use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 
 const JSON: &str = "application/json";
+pub(crate) const NO_ANSWER_TITLE: &str = "The lab did not answer";
 
 /// A message for the user, such as the reason why an action was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,7 +75,7 @@ async fn response_text(response: &web_sys::Response) -> Result<String, Notice> {
 
 fn no_answer_notice(_: JsValue) -> Notice {
     Notice {
-        title: "The lab did not answer".to_owned(),
+        title: NO_ANSWER_TITLE.to_owned(),
         detail: "Check your connection and that the server is still running. If your click had no effect, try again."
             .to_owned(),
     }
