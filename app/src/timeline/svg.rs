@@ -1,11 +1,11 @@
-//! Writes the axis and the drawings of a stack as SVG. Places are percentages, so a drawing stretches to its box while
+//! Writes the axis and the drawings of a stack as SVG. Places and heights are percentages, so a drawing stretches to its box while
 //! its text keeps its size. The names of the lanes stand in the margin to the left of the box.
 //!
 //! A *moment* is a stretch of the axis that belongs to one event. A click on it moves the film to that event.
 
 use film::timeline::{
     Drawing, LANE_HEIGHT, LabelPlacement, LaneName, MarkKind, NAME_CHARS, Shape, TextAnchor, TimelineLabel,
-    TimelineStack, ZOOM, text_width,
+    TimelineStack, Zoom, text_width,
 };
 
 use crate::ui::html::Html;
@@ -18,6 +18,7 @@ const AXIS_HEIGHT: f32 = 20.0;
 struct Svg {
     html: Html,
     width: f32,
+    height: f32,
 }
 
 /// A click on the axis means the moment of the first run that lies below it. Other words give way to the `clock`.
@@ -29,10 +30,14 @@ pub(super) fn axis(stack: &TimelineStack, is_clickable: bool, clock: Option<(f32
         clock.as_ref().is_none_or(|(x, now)| (middle - x).abs() > half_width(text) + half_width(now))
     };
     let mut axis_labels = Vec::new();
-    for (zoom, middle) in stack.zooms() {
-        svg.rect("tl-zoom", zoom, 2.0, AXIS_HEIGHT - 2.0);
-        axis_labels
-            .extend(middle.filter(|x| is_clear_of_clock(*x, ZOOM)).map(|x| ("tl-zoom-name", x, ZOOM.to_owned())));
+    for Zoom { x, label } in stack.zooms() {
+        svg.rect("tl-zoom", x.clone(), 2.0, AXIS_HEIGHT - 2.0);
+        let is_clear_of_times = |edge: &f32| stack.times().iter().all(|(x, text)| (edge - x).abs() > half_width(text));
+        for edge in [x.start, x.end].into_iter().filter(is_clear_of_times).filter(|x| is_clear_of_clock(*x, "")) {
+            svg.axis_break(edge);
+        }
+        let label = label.filter(|(middle, text)| is_clear_of_clock(*middle, text));
+        axis_labels.extend(label.map(|(middle, text)| ("tl-zoom-name", middle, text)));
     }
     for (x, text) in stack.times() {
         let (class, middle) =
@@ -52,6 +57,12 @@ pub(super) fn axis(stack: &TimelineStack, is_clickable: bool, clock: Option<(f32
 /// Each moment carries its event and its frame, for a click. With the address of a run, it is also a link.
 pub(super) fn run(stack: &TimelineStack, drawing: &Drawing, shows_now: bool, address: Option<&str>) -> String {
     let mut svg = Svg::new(stack, drawing.height);
+    for Zoom { x, .. } in stack.zooms() {
+        svg.rect("tl-zoom", x.clone(), 0.0, drawing.height);
+        for edge in [x.start, x.end] {
+            svg.line("tl-zoom-edge", (edge, 0.0), (edge, drawing.height));
+        }
+    }
     for (x, _) in stack.times() {
         svg.line("tl-grid", (x, 0.0), (x, drawing.height));
     }
@@ -87,6 +98,11 @@ fn format_number(value: f32) -> String {
     format!("{}{}.{}", if tenths < 0 { "-" } else { "" }, tenths.abs() / 10, tenths.abs() % 10)
 }
 
+fn format_percent(share: f32) -> String {
+    let hundredths = (share * 10_000.0).round().max(0.0) as u32;
+    format!("{}.{:02}%", hundredths / 100, hundredths % 100)
+}
+
 fn mark_class(base: &str, kind: MarkKind, replica: Option<&String>) -> String {
     let colour = replica.map(|name| format!(" c-{}", hue(name))).unwrap_or_default();
     format!("{base} is-{}{colour}", <&str>::from(kind))
@@ -97,7 +113,7 @@ fn icon(kind: MarkKind) -> Option<&'static str> {
     Some(match kind {
         MarkKind::Paid => "check",
         MarkKind::PaidAgain => "oct",
-        MarkKind::Refused => "x",
+        MarkKind::Refused | MarkKind::Stopped => "x",
         MarkKind::Crash => "power",
         MarkKind::Renewal => "redo",
         MarkKind::Late => "clock",
@@ -110,18 +126,27 @@ impl Svg {
     fn new(stack: &TimelineStack, height: f32) -> Svg {
         let mut html = Html::new();
         html.open("svg").attr("height", &format_number(height)).attr("aria-hidden", "true");
-        Svg { html, width: stack.width() }
+        Svg { html, width: stack.width(), height }
     }
 
     fn percent(&self, x: f32) -> String {
-        let hundredths = (x / self.width * 10_000.0).round().max(0.0) as u32;
-        format!("{}.{:02}%", hundredths / 100, hundredths % 100)
+        format_percent(x / self.width)
+    }
+
+    fn percent_of_height(&self, y: f32) -> String {
+        format_percent(y / self.height)
+    }
+
+    /// The two slashes by which a chart says that its scale changes.
+    fn axis_break(&mut self, x: f32) {
+        self.open_group_at("tl-break", x, 0.0);
+        self.html.open("path").attr("d", "M-4 20l4-8M0 20l4-8").close().close();
     }
 
     /// Opens a group whose parts are measured in pixels from a place.
     fn open_group_at(&mut self, class: &str, x: f32, y: f32) {
-        let x = self.percent(x);
-        self.html.class("svg", class).attr("x", &x).attr("y", &format_number(y));
+        let (x, y) = (self.percent(x), self.percent_of_height(y));
+        self.html.class("svg", class).attr("x", &x).attr("y", &y);
     }
 
     fn clickable_moments(&mut self, moments: &[(f32, u64, usize)], height: f32, address: Option<&str>) {
@@ -145,14 +170,15 @@ impl Svg {
 
     fn line(&mut self, class: &str, from: (f32, f32), to: (f32, f32)) {
         let (x1, x2) = (self.percent(from.0), self.percent(to.0));
-        self.html.class("line", class).attr("x1", &x1).attr("x2", &x2);
-        self.html.attr("y1", &format_number(from.1)).attr("y2", &format_number(to.1)).close();
+        let (y1, y2) = (self.percent_of_height(from.1), self.percent_of_height(to.1));
+        self.html.class("line", class).attr("x1", &x1).attr("x2", &x2).attr("y1", &y1).attr("y2", &y2).close();
     }
 
     fn rect(&mut self, class: &str, x: std::ops::Range<f32>, y: f32, height: f32) -> &mut Html {
         let (left, width) = (self.percent(x.start), self.percent((x.end - x.start).max(2.0)));
+        let (top, height) = (self.percent_of_height(y), self.percent_of_height(height));
         self.html.class("rect", class).attr("x", &left).attr("width", &width);
-        self.html.attr("y", &format_number(y)).attr("height", &format_number(height)).attr("rx", "3").close()
+        self.html.attr("y", &top).attr("height", &height).attr("rx", "3").close()
     }
 
     /// A box within a group, centred on its height.

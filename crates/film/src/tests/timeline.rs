@@ -408,7 +408,8 @@ fn the_axis_says_where_it_is_zoomed_in() {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).strike(20, "kill", "A").step(30, elapse(600_000));
     let zooms = TimelineStack::new(&[timeline(&log)], WIDTH).zooms();
-    let [(zoom, _)] = zooms.as_slice() else { panic!("{zooms:?}") };
+    let [crate::timeline::Zoom { x: zoom, label: Some((_, label)) }] = zooms.as_slice() else { panic!("{zooms:?}") };
+    assert!(label.ends_with("under 1 s"), "{label}");
     assert!(zoom.contains(&places(&drawing(&log), MarkKind::Paid)[0]) && zoom.end < WIDTH / 4.0, "{zoom:?}");
 }
 

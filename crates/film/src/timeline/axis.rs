@@ -261,19 +261,20 @@ impl Axis {
         times
     }
 
-    /// The stretches whose width comes mostly from the room for their marks, and not from their time.
-    pub fn zooms(&self) -> Vec<Range<f32>> {
-        let mut zooms: Vec<Range<f32>> = Vec::new();
+    /// The stretches whose width comes mostly from the room for their marks, each with its real length in milliseconds.
+    pub fn zooms(&self) -> Vec<(Range<f32>, u64)> {
+        let mut zooms: Vec<(Range<f32>, u64)> = Vec::new();
         for pair in self.column_positions.windows(2).filter(|_| self.is_scaled()) {
             let ((from_ms, from), (to_ms, to)) = (pair[0], pair[1]);
-            let scaled_width = self.px_per_ms * to_ms.abs_diff(from_ms) as f32;
+            let ms = to_ms.abs_diff(from_ms);
+            let scaled_width = self.px_per_ms * ms as f32;
             match zooms.last_mut() {
                 _ if scaled_width > (to - from) / 2.0 && scaled_width > MIN_COLUMN_GAP_PX => {}
-                Some(zoom) if zoom.end == from => zoom.end = to,
-                _ => zooms.push(from..to),
+                Some((zoom, length_ms)) if zoom.end == from => (zoom.end, *length_ms) = (to, *length_ms + ms),
+                _ => zooms.push((from..to, ms)),
             }
         }
-        zooms.retain(|zoom| zoom.end - zoom.start >= MIN_ZOOM_WIDTH_PX);
+        zooms.retain(|(zoom, _)| zoom.end - zoom.start >= MIN_ZOOM_WIDTH_PX);
         zooms
     }
 

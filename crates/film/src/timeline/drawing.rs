@@ -10,7 +10,6 @@ use super::{Alignment, ItemEdge, Lane, Mark, MarkKind, Timeline, TimelinePositio
 use crate::short_text::rough_span;
 
 pub const LANE_HEIGHT: f32 = 18.0;
-pub const ZOOM: &str = "zoomed in";
 const LANE_GAP: f32 = 2.0;
 /// The height of a row of labels beside a lane.
 const ROW_HEIGHT: f32 = 16.0;
@@ -65,6 +64,14 @@ pub struct Shape {
     pub is_earlier: bool,
 }
 
+/// A stretch of the axis in which next to no time passes.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Zoom {
+    pub x: std::ops::Range<f32>,
+    /// The middle and the text of the label with its real length, if the times leave room for that.
+    pub label: Option<(f32, String)>,
+}
+
 /// A request for a label, with the rest of what is drawn for it.
 struct LaneItem {
     request: LabelRequest,
@@ -103,11 +110,9 @@ impl TimelineStack {
         first.map(|run| self.axis.times(&run.timeline)).unwrap_or_default()
     }
 
-    /// The stretches of the axis in which next to no time passes. Each has the place of the words [`ZOOM`], if the times
-    /// leave room for those.
-    pub fn zooms(&self) -> Vec<(std::ops::Range<f32>, Option<f32>)> {
+    pub fn zooms(&self) -> Vec<Zoom> {
         let times = self.times();
-        let with_place = |zoom: std::ops::Range<f32>| {
+        let with_place = |(zoom, ms): (std::ops::Range<f32>, u64)| {
             let mut label_room = zoom.clone();
             for (x, text) in &times {
                 let half_width = text_width(text) / 2.0 + MIN_BAR_WIDTH;
@@ -117,11 +122,11 @@ impl TimelineStack {
                     label_room.end = label_room.end.min(x - half_width);
                 }
             }
-            (
-                zoom,
-                (label_room.end - label_room.start >= text_width(ZOOM))
-                    .then(|| label_room.start.midpoint(label_room.end)),
-            )
+
+            let length = if ms < 1000 { "under 1 s".to_owned() } else { rough_span(ms) };
+            let texts = [format!("zoomed in: {length}"), length.clone(), length.replace("under ", "<")];
+            let text = texts.into_iter().find(|text| label_room.end - label_room.start >= text_width(text));
+            Zoom { x: zoom, label: text.map(|text| (label_room.start.midpoint(label_room.end), text)) }
         };
         self.axis.zooms().into_iter().map(with_place).collect()
     }
@@ -301,6 +306,10 @@ impl RunRenderer<'_> {
         let mut lane_items: Vec<LaneItem> = Vec::new();
         for item in items.into_iter().filter(is_in_lane) {
             let mut lane_item = self.lane_item(&item, now, &lane_items);
+            // Beside a longer run, a fault that never ends would seem to heal.
+            if item.kind == MarkKind::Fault && item.last.is_none() && position.is_none() {
+                lane_item.request.x.end = self.stack.axis.width;
+            }
             if hosted_kinds.contains(&item.kind) {
                 (lane_item.request.stays_beside, lane_item.request.is_optional) = (true, false);
             }

@@ -110,6 +110,7 @@ pub(super) fn is_pill(kind: MarkKind) -> bool {
         MarkKind::Paid
             | MarkKind::PaidAgain
             | MarkKind::Refused
+            | MarkKind::Stopped
             | MarkKind::Crash
             | MarkKind::Breach
             | MarkKind::Unpaid

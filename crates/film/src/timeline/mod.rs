@@ -28,7 +28,7 @@ mod window;
 mod words;
 
 pub use columns::Alignment;
-pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, TimelineStack, ZOOM};
+pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, TimelineStack, Zoom};
 pub use items::TimelineItem;
 use label::{Label, PaidTick};
 pub use labels::{LabelPlacement, TextAnchor, TimelineLabel, text_width};
@@ -140,6 +140,8 @@ pub enum MarkKind {
     PaidAgain,
     /// The bank has ignored or refused a payment.
     Refused,
+    /// The job has noticed in time that its lock is gone, and does not pay.
+    Stopped,
     Crash,
     /// A fault that has no duration.
     InstantFault,

@@ -63,6 +63,9 @@ impl Label {
             Label::GivesUp { reason, has_sent: true } => {
                 texts!["stops waiting for the bank: {reason}", "stops waiting"]
             }
+            Label::GivesUp { reason: reason @ (StopReason::LeaseOver | StopReason::LockLost), has_sent: false } => {
+                texts!["checks, and doesn’t pay: {reason}", "checks, doesn’t pay", "doesn’t pay"]
+            }
             Label::GivesUp { reason, has_sent: false } => texts!["doesn’t pay: {reason}", "doesn’t pay"],
             Label::Stuck(request) => texts!["its {request} gets stuck", "{request} stuck"],
             Label::ErrorReply(store, error) => texts!["{store} answers with {error}", "gets an error"],

@@ -264,7 +264,9 @@ impl TimelineReader<'_> {
         let Some(attempt) = self.model.attempts.get(id) else { return };
         let has_sent = attempt.effect_sent_us.is_some();
         if !has_sent || !attempt.is_effect_settled {
-            self.explain_once(id, MarkKind::Note, Label::GivesUp { reason, has_sent });
+            let is_saved_by_check = !has_sent && matches!(reason, StopReason::LeaseOver | StopReason::LockLost);
+            let kind = if is_saved_by_check { MarkKind::Stopped } else { MarkKind::Note };
+            self.explain_once(id, kind, Label::GivesUp { reason, has_sent });
         }
     }
 
