@@ -99,6 +99,18 @@ fn a_lease_runs_out_only_once() {
 }
 
 #[test]
+fn no_lease_runs_out_after_its_holder_has_released_it() {
+    let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), ..Setup::by_hand() });
+    let first = log.due(100.0, "A", SETTLE);
+    log.due(101.0, "B", SETTLE);
+    log.acquire(110.0, &first, Some(1));
+    log.enter(120.0, &first, Some(1));
+    log.leave(130.0, &first, "done");
+    log.store_says(140.0, &first, LockState::Free, None);
+    assert!(!RunProjection::of(&log.events).may_have_lease());
+}
+
+#[test]
 fn seeking_gives_the_same_state_as_replaying_the_log() {
     let log = rejected_effect();
     let mut history = SeekableLog::default();

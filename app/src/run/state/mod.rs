@@ -151,10 +151,17 @@ impl RunProjection {
     /// Whether there may be a lease left to run out. Some locks are not readable, and some leave keys behind although
     /// nobody holds them.
     pub fn may_have_lease(&self) -> bool {
-        let mut attempts = self.replicas.values().flat_map(|replica| replica.attempts.values());
-        let has_asked = !self.has_lease_passed && attempts.any(|attempt| attempt.has_asked);
-        self.locks.values().any(|lock| lock.state == LockState::Held)
-            || (has_asked && self.verdict().ticks.iter().any(|tick| !tick.is_over))
+        if self.locks.values().any(|lock| lock.state == LockState::Held) {
+            return true;
+        }
+
+        let attempts = || self.replicas.values().flat_map(|replica| replica.attempts.values());
+        let holders = || attempts().filter(|attempt| attempt.granted.is_some());
+        let is_read_as_free =
+            self.lock_stores().len() == 1 && self.locks.values().any(|lock| lock.state == LockState::Free);
+        let is_released = is_read_as_free && holders().count() > 0 && holders().all(|holder| holder.left.is_some());
+        let has_asked = !self.has_lease_passed && attempts().any(|attempt| attempt.has_asked);
+        has_asked && !is_released && self.verdict().ticks.iter().any(|tick| !tick.is_over)
     }
 
     /// Whether copies of a user's application ran in place of the lab's replicas.
