@@ -42,7 +42,7 @@ struct EntryCard<'a> {
 const LESSON: EntryCard = EntryCard {
     icon: "book",
     title: "Take the lesson",
-    text: "You start without a lock, build one, and then break four real ones. At the end you fix the job and get a \
+    text: "You start without a lock, add one, and then break four real ones. At the end you fix the job and get a \
            recommendation for your own job.",
     href: "/lesson/1",
     button: "Begin the lesson",
@@ -82,7 +82,7 @@ pub(crate) fn page() -> AnyView {
                          that, right up to the night when a pod stalls, a reply goes missing or Redis restarts."
                     </p>
                     <a class="btn btn-main btn-l" href=LESSON.href>{LESSON.button}</a>
-                    <a class="hero-symptom" href=short_route::path_of(1)>{shorter.clone()}</a>
+                    <a class="hero-symptom" href=short_route::PATH>{shorter.clone()}</a>
                     <a class="hero-symptom" href=crate::diagnose::PATH>"My job ran twice, never or late"</a>
                     <a class="hero-symptom" href=crate::lesson::times::PATH>"What should lockAtMostFor be?"</a>
                     <a class="hero-symptom" href=crate::lesson::job::PATH>"Your job: the code"</a>
@@ -94,7 +94,7 @@ pub(crate) fn page() -> AnyView {
                 {ANIMATION.clone().map(|animation| view! { <IslandRoot id="replay"><Replay animation /></IslandRoot> })}
             </div>
             <div class="ways">
-                {entry_card(EntryCard { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}
+                {entry_card(EntryCard { text: &lesson, ..LESSON }, view! { <a href=short_route::PATH>{shorter}</a> }.into_any())}
                 {entry_card(LAB, "You can start without the lesson".into_any())}
                 {entry_card(OWN_JOB, view! { <a href="/own-lock">"Or test only your lock"</a> }.into_any())}
             </div>
@@ -118,7 +118,7 @@ fn entry_card(EntryCard { icon, title, text, href, button }: EntryCard, note: An
 mod tests {
     #[test]
     fn the_short_route_is_offered() {
-        assert!(crate::document(crate::Page::Start, None).contains("route=short"));
+        assert!(crate::document(crate::Page::Start, None).contains(super::short_route::PATH));
     }
 
     #[test]

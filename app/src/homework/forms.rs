@@ -91,7 +91,7 @@ pub(crate) fn duration_label(ms: u64) -> String {
     }
 }
 
-fn story(story: &Story) -> StoryForm {
+pub fn story(story: &Story) -> StoryForm {
     let field =
         |key, label: &str, options| SelectField { name: format!("{}.{key}", story.name), label: label.into(), options };
     let locks = STRATEGIES.map(|name| option(name, &film::lock_title(&name.into())));

@@ -3,7 +3,8 @@
 //! style sheet shows the one that the switch asks for.
 
 use course::lesson::tradeoffs::{
-    CAPTION, INCIDENTS, LOCKS, LockTradeoffs, NOBODY_ASKED, NOTES, WITH_RETRY, WITHOUT_RETRY,
+    CAPTION, GUESSED_CELLS, INCIDENTS, KEY_INCIDENT, LOCKS, LockTradeoffs, NOBODY_ASKED, NOTES, WITH_RETRY,
+    WITHOUT_RETRY,
 };
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
@@ -23,16 +24,16 @@ pub type Outcomes = fn(&str, Incident, Retry) -> Option<TickOutcome>;
 pub fn html(outcome_of: Outcomes) -> String {
     static_html(|| {
         let notes = NOTES.map(|note| view! { <p><b>{note.question}</b>" "{note.answer}</p> }.into_any());
-        let tables = [Retry::Off, Retry::On].map(|retry| table(outcome_of, retry));
+        let tables = [Retry::On, Retry::Off].map(|retry| table(outcome_of, retry));
         view! { <div class="tradeoffs">{retry_switch()}{tables}<div class="to-notes">{notes}</div></div> }.into_any()
     })
 }
 
 fn retry_switch() -> AnyView {
     view! {
-        <div class="to-switch">
+        <div class="to-switch answer">
             <label class="btn">
-                <input type="checkbox" role="switch" class="sr" aria-describedby="to-retry" />
+                <input type="checkbox" role="switch" class="sr" checked aria-describedby="to-retry" />
                 <i class="lab-toggle"></i>"Retry"
             </label>
             <p id="to-retry">
@@ -50,7 +51,8 @@ fn table(outcome_of: Outcomes, retry: Retry) -> AnyView {
         Retry::On => ("to-on", "The locks with Retry"),
         Retry::Off => ("to-off", "The locks without Retry"),
     };
-    let incidents = INCIDENTS.map(|incident| view! { <th scope="col" class="to-outcome">{incident.title()}</th> });
+    let incidents =
+        INCIDENTS.map(|incident| view! { <th scope="col" class=column_class(incident)>{incident.title()}</th> });
     view! {
         <table class=class aria-label=label>
             <thead>
@@ -66,7 +68,7 @@ fn row(lock: &LockTradeoffs, outcome_of: Outcomes, retry: Retry) -> AnyView {
     view! {
         <tr>
             <th scope="row">{lock_title(&lock.strategy.into())}<small>{lock.needs}</small></th>
-            <td data-label=COSTS_HEADING>{lock.costs}</td>
+            <td data-label=COSTS_HEADING><div class="answer">{lock.costs}</div></td>
             {INCIDENTS.map(|incident| cell(lock, incident, retry, outcome_of))}
             <td data-label=USED_BY_HEADING>{lock.used_by}</td>
         </tr>
@@ -90,7 +92,15 @@ fn cell(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcome_of: Outc
         }
         None => view! { <small>"no lock store"</small> }.into_any(),
     };
-    view! { <td class="to-outcome" data-label=incident.title()>{content}</td> }.into_any()
+    let guess = GUESSED_CELLS.iter().position(|cell| *cell == (lock.strategy, incident) && retry == Retry::On);
+    view! {
+        <td class=column_class(incident) data-label=incident.title() data-guess=guess><div class="answer">{content}</div></td>
+    }
+    .into_any()
+}
+
+fn column_class(incident: Incident) -> &'static str {
+    if incident == KEY_INCIDENT { "to-outcome to-key" } else { "to-outcome" }
 }
 
 /// What an outcome depends on.

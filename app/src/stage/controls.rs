@@ -17,6 +17,9 @@ pub(crate) fn Controls(
     /// The id of the run whose listing is shown, once it has begun.
     #[prop(into)]
     run: Signal<Option<String>>,
+    /// The track of that run.
+    #[prop(optional, into)]
+    track: Signal<usize>,
     /// `None` for a picture that has only one view.
     #[prop(into)]
     view: Option<ViewChoice>,
@@ -28,7 +31,8 @@ pub(crate) fn Controls(
         on_cleanup(move || key_listener.remove());
     });
     let commands_href = move || {
-        let at_parameter = player.frame(0).filter(|frame| frame.seq > 0).map(|frame| format!("&at={}", frame.seq));
+        let at_parameter =
+            player.frame(track.get()).filter(|frame| frame.seq > 0).map(|frame| format!("&at={}", frame.seq));
         Some(format!("/runs/{}?tab=commands{}", run.get()?, at_parameter.unwrap_or_default()))
     };
     let commands_link = move || {

@@ -9,7 +9,7 @@ use leptos::prelude::*;
 
 use super::badges::classes;
 use super::player::{AnimationPlayer, StepMotion};
-use super::{StageView, ViewChoice, bank, fleet, flow, listing, other_replicas, replica, store, wires};
+use super::{StageView, ViewChoice, bank, fleet, flow, listing, other_replicas, replica, store, store_seat, wires};
 use crate::ui::{client, memo, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
@@ -45,6 +45,8 @@ pub(crate) enum StageExtent {
     Store,
     /// All commands beside all data, without the replicas.
     Flow,
+    /// Only what the lock's store knows, and the bank.
+    StoreSeat,
 }
 
 /// What every part of the stage is drawn from.
@@ -130,6 +132,7 @@ pub(crate) fn Stage(
             }
             StageExtent::Store => store::card(stage),
             StageExtent::Flow => flow::view(stage),
+            StageExtent::StoreSeat => store_seat::view(stage),
         }
     };
     view! { <div class="st-box">{rebuilt(config, draw)}</div> }.into_any()
@@ -179,7 +182,7 @@ fn replica_cards(stage: StageContext) -> AnyView {
 }
 
 /// The classes by which the style sheets place the parts.
-fn layout_classes(stage: StageContext, view: StageView) -> String {
+pub(super) fn layout_classes(stage: StageContext, view: StageView) -> String {
     let store = stage.config.read_value().store;
     let motion = stage.player.motion.get();
     classes(

@@ -7,6 +7,7 @@
 //! | `view`, `fleet` | the choice between code and state machine, and the middle of the latter |
 //! | `replica`, `other_replicas`, `store`, `command`, `bank`, `wires`, `message` | one part each |
 //! | `flow` | all commands of a tick beside all its data, in the place of the two views |
+//! | `store_seat` | only what the lock's store knows, for a learner who answers in its place |
 //! | `store_history` | what has happened to the store during this tick |
 //! | `listing`, `script`, `journal` | the body of a replica's card: its code, or what a user's program has done |
 //! | `machine` | the state machines, small, large and whole |
@@ -39,6 +40,7 @@ pub mod run_status;
 mod script;
 mod store;
 mod store_history;
+mod store_seat;
 mod view;
 mod wires;
 

@@ -88,6 +88,8 @@ pub enum SyncMoment {
     Ready,
     Pays,
     Settled,
+    /// The tick has its done mark.
+    Marked,
     Ends,
     Paused,
     Resumed,
@@ -121,8 +123,10 @@ pub enum PictureKind {
     Switches,
     /// A stack of timelines, each with its store's card.
     TimelinesWithStores,
-    /// The runs take turns on the stage, each in the state machine of its lock.
-    Turns,
+    /// A stack of timelines. Each run can then be played in the state machine of its lock.
+    Overview,
+    /// The learner answers in the place of the lock's store, and then sees a stack of timelines.
+    Partition,
     /// Like `Switches`, with a whole fleet in the lock's state machine.
     Fleet,
     /// All commands of a tick beside all its data. A switch chooses the lock's store.
@@ -366,6 +370,7 @@ impl SyncPoint {
             SyncMoment::Settled => {
                 is_about_replica && matches!(frame.change, FrameChange::Replied(MessageVerb::Pay, _))
             }
+            SyncMoment::Marked => !frame.store.done_marks.is_empty(),
             SyncMoment::Ends => replica.is_some_and(|replica| replica.state().is_final()),
             SyncMoment::Paused => replica.is_some_and(|replica| replica.is_paused()),
             SyncMoment::Resumed => is_about_replica && frame.change == FrameChange::Resumed,

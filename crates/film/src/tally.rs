@@ -1,6 +1,6 @@
 //! Counts what one tick has cost.
 
-use domain::event::Kind;
+use domain::event::{Event, Kind};
 use serde::{Deserialize, Serialize};
 
 use crate::MessageVerb;
@@ -17,6 +17,13 @@ pub struct Tally {
 }
 
 impl Tally {
+    /// What all ticks of a log have cost.
+    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Tally {
+        let mut tally = Tally::default();
+        events.into_iter().for_each(|event| tally.count(&event.kind));
+        tally
+    }
+
     pub(crate) fn count(&mut self, kind: &Kind) {
         match kind {
             Kind::Entered { .. } => self.jobs += 1,

@@ -29,6 +29,9 @@ const REASON_SLOW_TAKEOVER: &str = "takeover";
 /// The number of scenarios of one submission that run at the same time.
 const CONCURRENT_RUNS: usize = 3;
 
+/// The log of each scenario of a story that has passed, or why it did not pass.
+pub type StoryLogs = Result<Vec<Vec<Arc<Event>>>, Box<Graded>>;
+
 /// A requirement that the learner's chosen lock set-up failed to meet.
 struct UnmetRequirement {
     /// A short identifier for the kind of failure. These identifiers must stay stable.
@@ -58,7 +61,8 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
             match cached_result {
                 Some(result) => result,
                 None => {
-                    with_stored_run(Box::pin(play_story(lab, permits, number, story, choice)).await, progress).await
+                    let logs = Box::pin(play_story(lab, permits, number, story, choice)).await;
+                    with_stored_run(logs.map(|logs| u32::try_from(logs.len()).unwrap_or(u32::MAX)), progress).await
                 }
             }
         };
@@ -98,11 +102,19 @@ async fn with_stored_run(result: StoryResult, progress: &GradingProgress) -> Sto
     })
 }
 
-/// Runs the scenarios of one use case and returns how many ran. An `Err` says why it did not pass.
-async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story, choice: &LockChoice) -> StoryResult {
+/// Runs the scenarios of one use case.
+pub(super) async fn play_story(
+    lab: &Lab,
+    permits: &Semaphore,
+    number: usize,
+    story: &Story,
+    choice: &LockChoice,
+) -> StoryLogs {
     if let Some(violation) = missing_store(story, choice) {
         return Err(failed_story(number, story, choice, String::new(), violation, &[]));
     }
+
+    let mut logs = Vec::new();
     for file in story.scenarios {
         let scenario = scenario_with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
         // Acquiring cannot fail, because the semaphore is never closed.
@@ -139,8 +151,9 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
         if let Some(violation) = unmet_requirement(story, &finished) {
             return Err(failed_story(number, story, choice, scenario.to_toml(), violation, &finished.events));
         }
+        logs.push(finished.events);
     }
-    Ok(u32::try_from(story.scenarios.len()).unwrap_or(u32::MAX))
+    Ok(logs)
 }
 
 /// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.

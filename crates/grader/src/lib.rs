@@ -50,6 +50,9 @@ mod your_lock;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+pub use choose::StoryLogs;
+use course::homework::choose::choices::LockChoice;
+use course::homework::choose::stories::STORIES;
 use course::homework::lua::LuaExercise;
 use course::homework::sql::SqlExercise;
 use course::homework::{Exercise, Graded, LUA_EXERCISES, Language, Mistake, SQL_EXERCISES};
@@ -61,7 +64,7 @@ pub use graded::commented;
 pub use progress::{GradingProgress, SaveRun};
 pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, Semaphore};
 
 /// The grader's shared state: the submission queues, the Postgres and Redis binaries, and the Postgres template cluster.
 #[derive(Default)]
@@ -102,6 +105,21 @@ pub async fn grade_with_progress(
         (Graded::Failed(_) | Graded::YourError(_), Some(why)) => Graded::LabFailed { why },
         (graded, _) => graded,
     }
+}
+
+/// Tests a choice against one story of `choose`, in turn with that exercise's submissions. `number` counts from 1.
+pub async fn grade_story(lab: &Lab, number: usize, choice: &LockChoice) -> StoryLogs {
+    let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
+    let story = STORIES.get(number.wrapping_sub(1)).ok_or_else(|| lab_failed(format!("there is no story {number}")))?;
+
+    let progress = GradingProgress::default();
+    let state = lab.extension::<GraderState>();
+    let queue = state.queues.for_language(Language::Choice);
+    let _turn = queue.wait_for_turn(&progress).await.map_err(|error| lab_failed(error.to_string()))?;
+
+    let permits = Semaphore::new(1);
+    let logs = repeat_until_awake(|| Box::pin(choose::play_story(lab, &permits, number, story, choice))).await;
+    logs.unwrap_or_else(|_| Err(lab_failed(SLEPT_MESSAGE.to_owned())))
 }
 
 async fn grade_in_turn(

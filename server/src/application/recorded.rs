@@ -159,6 +159,19 @@ mod tests {
     const MAX_BYTES: usize = 3_000_000;
 
     #[test]
+    fn in_step_7_the_plain_job_fails_even_when_healthy_and_the_finales_job_passes() {
+        use app::lesson::pages::{app_tests, minutes};
+        use scheduler_rules::requirement::Standing;
+
+        let [plain, fixed] = app_tests::EXAMPLES.map(|[name, ..]| find(name).unwrap());
+        assert_eq!([plain, fixed].map(|app| app_tests::conclusion(app).standing), [Standing::Failed, Standing::Passed]);
+        assert!(!plain.results.faults[&Trial::Healthy].verdict.is_good());
+
+        let words = course::lesson::minutes::words(&app_tests::html(find));
+        assert!(words <= minutes::APP_TEST_WORDS, "{words}");
+    }
+
+    #[test]
     fn a_tick_that_was_paid_is_not_shown_as_never_paid() {
         let grid = systems::grid(&GALLERY_APPS, None);
         for (name, chip) in [

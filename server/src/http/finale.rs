@@ -1,4 +1,4 @@
-//! Handlers of the lesson's finale. Below `/api`, the first and the third address return their page's data as JSON.
+//! Handlers of the lesson's finale. Below `/api`, each `GET` returns its page's data as JSON.
 //!
 //! | route | purpose |
 //! |---|---|
@@ -6,10 +6,13 @@
 //! | `POST /lesson/fix` | `turn_on` or `turn_off` a switch, or `ask` for `hint`, `show`, `again` or the `next` goal |
 //! | | `consider` a switch that asks first, or `answer` its question |
 //! | `GET /lesson/fix/{night}?on=…` | one night on the stage |
+//! | `GET`, `POST /lesson/fix/new-job` | the last job; the form has the fields of its story, and is answered after its runs |
+
+use std::collections::BTreeMap;
 
 use app::Page;
-use app::lesson::finale::data::{FinaleMainPage, NightPage};
-use app::lesson::finale::{FinalePage, PATH};
+use app::lesson::finale::data::{FinaleMainPage, NewJobPage, NightPage};
+use app::lesson::finale::{FinalePage, NEW_JOB_PATH, PATH};
 use app::lesson::pages::{LessonPage, short_route};
 use axum::extract::{Path, Query, State};
 use axum::http::HeaderMap;
@@ -32,12 +35,15 @@ const RATE_LIMIT_BURST: u32 = 40;
 const RATE_LIMIT_INTERVAL_MS: u64 = 100;
 
 pub fn router() -> Router<App> {
+    let changes = Router::new().route(PATH, post(submit_form)).route(NEW_JOB_PATH, post(try_new_job));
     Router::new()
         .route(PATH, get(main_page))
+        .route(NEW_JOB_PATH, get(new_job))
+        .route("/api/lesson/fix/new-job", get(new_job_data))
         .route("/lesson/fix/{night}", get(night))
         .route("/api/lesson/fix", get(main_page_data))
         .route("/api/lesson/fix/{night}", get(night_data))
-        .merge(rate_limited(Router::new().route(PATH, post(submit_form)), RATE_LIMIT_BURST, RATE_LIMIT_INTERVAL_MS))
+        .merge(rate_limited(changes, RATE_LIMIT_BURST, RATE_LIMIT_INTERVAL_MS))
 }
 
 #[derive(Deserialize)]
@@ -100,6 +106,28 @@ fn parse_request(fields: &[(String, String)]) -> Result<FinaleRequest, TutorErro
         Some(("ask", "next")) => Ok(FinaleRequest::NextGoal),
         Some(("ask", "again")) => Ok(FinaleRequest::RunAgain),
         _ => Err(unknown()),
+    }
+}
+
+async fn new_job(app: State<App>, learner: Learner) -> Response {
+    render_page(new_job_data(app, learner).await.map(|data| FinalePage::NewJob(data.0)))
+}
+
+async fn new_job_data(State(app): State<App>, learner: Learner) -> Result<Json<NewJobPage>, ApiError> {
+    Ok(Json(app.finale.new_job(&learner.0).await?))
+}
+
+async fn try_new_job(
+    app: State<App>,
+    learner: Learner,
+    headers: HeaderMap,
+    Form(fields): Form<BTreeMap<String, String>>,
+) -> Response {
+    match (app.finale.try_new_job(&learner.0, fields).await, wants_json(&headers)) {
+        (Ok(()), true) => new_job_data(app, learner).await.into_response(),
+        (Ok(()), false) => Redirect::to(NEW_JOB_PATH).into_response(),
+        (Err(error), true) => ApiError::from(error).into_response(),
+        (Err(error), false) => problem(error.into()),
     }
 }
 

@@ -4,6 +4,7 @@
 //! | route | purpose |
 //! |---|---|
 //! | `GET /lesson`, `/lesson/glossary`, `/lesson/certificate` | pages |
+//! | `GET /lesson/short` | leads to the learner's stop on the short route |
 //! | `GET /lesson/{step}` | the page of a step; `?scene=` selects one of its tabs, and `&route=short` the short route |
 //! | `POST /lesson/{step}` | a form of a step; `run_form` lists the fields |
 //! | `GET /api/lesson/steps/{step}` | the state of a step as JSON |
@@ -53,6 +54,7 @@ pub fn router() -> Router<App> {
     Router::new()
         .route("/lesson", get(agenda))
         .route("/lesson/glossary", get(async || show(Page::Lesson(LessonPage::Glossary))))
+        .route(short_route::PATH, get(resume_short_route))
         .route("/lesson/certificate", get(certificate))
         .route("/api/lesson/steps/{step}", get(learner_state))
         .route("/lesson/{step}", get(step))
@@ -77,6 +79,13 @@ impl From<TutorError> for ApiError {
 async fn agenda(State(app): State<App>, learner: Learner) -> Response {
     match tokio::try_join!(app.tutor.lesson_progress(&learner.0), app.tutor.route_stop(&learner.0)) {
         Ok((progress, route)) => show(Page::Lesson(LessonPage::Agenda(progress.steps(), route))),
+        Err(error) => problem(ApiError::lab(error)),
+    }
+}
+
+async fn resume_short_route(State(app): State<App>, learner: Learner) -> Response {
+    match app.tutor.route_stop(&learner.0).await {
+        Ok(stop) => Redirect::to(&short_route::path_of(stop.map_or(1, |stop| stop.number))).into_response(),
         Err(error) => problem(ApiError::lab(error)),
     }
 }

@@ -95,6 +95,8 @@ pub(super) struct Playback {
     pub scene: Scene,
     /// The learner's test, if the scene runs it.
     pub learner_test: Option<LearnerTest>,
+    /// The learner's answer, if the scene stops for a decision.
+    pub decision: Option<String>,
     /// Never empty.
     pub runs: Vec<Recording>,
 }
@@ -191,9 +193,11 @@ impl Playback {
         if !shows_all_runs {
             return Vec::new();
         }
-        match self.learner_test {
-            Some(learner_test) => learner_test.sync_points(&self.films()),
-            None => self.text.sync_points_of(self.scene.id, self.runs[0].record.script()),
+        let deciding_scene = self.text.scene(self.scene.id).filter(|scene| scene.decision().is_some());
+        match (self.learner_test, deciding_scene) {
+            (Some(learner_test), _) => learner_test.sync_points(&self.films()),
+            (None, Some(scene)) => self.text.sync_points_after(scene, self.decision.as_deref()),
+            (None, None) => self.text.sync_points_of(self.scene.id, self.runs[0].record.script()),
         }
     }
 
@@ -251,8 +255,14 @@ mod tests {
             let mut run = Recording::before(&setup, status);
             run.film.frames.resize(5, run.film.frames[0].clone());
             let text = text(step).unwrap();
-            let playback =
-                Playback { step, text, scene: *step.scene("node").unwrap(), learner_test: None, runs: vec![run] };
+            let playback = Playback {
+                step,
+                text,
+                scene: *step.scene("node").unwrap(),
+                learner_test: None,
+                decision: None,
+                runs: vec![run],
+            };
             let (animation, status) = playback.visible(true);
             assert!(matches!(status, RunStatus::Failed(_)));
             assert_eq!(animation.steps.len(), 1);

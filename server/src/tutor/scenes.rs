@@ -4,7 +4,7 @@
 //! A *script* is the name of one of the lesson's scenarios. In a scene with switches, a *setting* is one position of
 //! those switches, and has its own runs.
 
-use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
+use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, SceneRunData, StoredResult};
 use app::stage::run_status::RunStatus;
 use course::lesson::learner_test::LearnerTest;
 use course::lesson::{LessonStep, scripts};
@@ -195,14 +195,20 @@ impl Tutor {
             .await
     }
 
-    /// Goes on after the scene's question. Fails unless the learner has answered it correctly.
+    /// Goes on after the scene's question. Fails unless the learner has answered it correctly, or has made its decision.
     pub async fn resume(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
         let opened = self.selected_runs(learner, step, run).await?;
         let progress = self.step_progress(learner, step).await?;
-        match text(step)?.scene(&opened.scene).and_then(|scene| scene.key_question.as_ref()) {
-            Some(key) if !progress.is_right(key) => Err(TutorError::OpenQuestion),
-            _ => self.skip_question(learner, step, run).await,
+        let scene = text(step)?.scene(&opened.scene).ok_or(TutorError::NoRun)?;
+        let may_go_on = match scene.decision() {
+            Some(decision) => progress.answers.contains_key(&decision.id),
+            None => scene.key_question.iter().all(|key| progress.is_right(key)),
+        };
+        if !may_go_on {
+            return Err(TutorError::OpenQuestion);
         }
+
+        self.skip_question(learner, step, run).await
     }
 
     /// Goes on after the scene's question, whatever its answer.
@@ -284,7 +290,12 @@ impl Tutor {
         let text = text(step)?;
         let scene = *step.scene(&opened.scene).ok_or(TutorError::NoRun)?;
         let is_new = opened.state != SceneRunsState::Replay;
-        let mut playback = Playback { step, text, scene, learner_test: None, runs: Vec::new() };
+        let decision = match text.scene(scene.id).and_then(SceneData::decision) {
+            Some(question) => self.step_progress(learner, step).await?.answers.remove(&question.id),
+            None => None,
+        };
+
+        let mut playback = Playback { step, text, scene, learner_test: None, decision, runs: Vec::new() };
         for run in &opened.runs {
             let mut recording = self.recording(learner, run, scripts::find(&run.script), is_new).await?;
             if let Some(ending) = text.endings.get(&run.script).filter(|_| is_new) {
@@ -316,6 +327,7 @@ impl Tutor {
             text: text(step)?,
             scene: *step.scene(&scene.id).ok_or(TutorError::NoRun)?,
             learner_test,
+            decision: None,
             runs,
         })
     }
@@ -351,13 +363,15 @@ impl Tutor {
     }
 }
 
-/// The stored runs of a scene that the learner has completed.
+/// The stored runs of a scene that the learner has completed. With switches, those of its last setting that has results.
 fn stored_runs(scene: &SceneData, learner_state: &LearnerState) -> Option<SceneRuns> {
-    let runs = scene.runs.iter().map(|run| {
+    let stored_run = |run: &SceneRunData| {
         Some(SceneRun { id: learner_state.results.get(&run.script)?.run.clone(), script: run.script.clone() })
-    });
-    let runs =
-        runs.collect::<Option<_>>().filter(|_| learner_state.is_complete(scene) && !scene.picture.has_switches())?;
+    };
+    let settings = scene.runs.chunks(scene.picture.runs_per_setting().unwrap_or(usize::MAX));
+    let runs = settings.rev().find_map(|setting| setting.iter().map(stored_run).collect::<Option<_>>());
+
+    let runs = runs.filter(|_| learner_state.is_complete(scene))?;
     Some(SceneRuns { scene: scene.id.clone(), runs, state: SceneRunsState::Replay })
 }
 

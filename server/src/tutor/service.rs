@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
-use app::lesson::pages::{Lesson, LessonProgress, StepText};
+use app::lesson::pages::{Lesson, LessonProgress, StepText, app_tests};
 use app::lesson::scenes::data::{Activity, EditorRun, LearnerState, RouteStop, SceneData, ScenePage};
 use app::ui::import::Imported;
 use chrono::Utc;
@@ -24,6 +24,7 @@ use tokio_util::task::TaskTracker;
 
 use super::progress::{self, ProgressFile};
 use super::run_queue::RunQueue;
+use crate::application::recorded;
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::lesson::AnswerRow;
@@ -130,8 +131,10 @@ impl Tutor {
         let learner_state = self.learner_state(learner, step).await?;
         let mut page = ScenePage { learner: learner_state, ..text(step)?.page.clone() };
         for scene in &mut page.scenes {
-            if let Some(Activity::Tradeoffs(html)) = &mut scene.activity {
-                *html = super::tradeoffs::html();
+            match &mut scene.activity {
+                Some(Activity::Tradeoffs(html)) => *html = super::tradeoffs::html(),
+                Some(Activity::AppTests(html)) => *html = app_tests::html(recorded::find),
+                _ => {}
             }
         }
         Ok(page)

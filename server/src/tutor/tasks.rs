@@ -31,7 +31,7 @@ impl Tutor {
                 learner_state.shows_solution = self.shows_solution(learner, id).await?;
                 return Ok(learner_state);
             }
-            Activity::Tradeoffs(_) => return Ok(learner_state),
+            Activity::Tradeoffs(_) | Activity::AppTests(_) => return Ok(learner_state),
         }
         learner_state.hints =
             hints(text(step)?, &learner_state.scene, &self.evaluate(learner, step, &learner_state.scene).await?);

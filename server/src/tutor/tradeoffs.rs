@@ -18,7 +18,7 @@ fn outcome(strategy: &str, incident: Incident, retry: Retry) -> Option<TickOutco
 mod tests {
     use std::collections::BTreeSet;
 
-    use course::lesson::tradeoffs::{INCIDENTS, LOCKS};
+    use course::lesson::tradeoffs::{GUESSED_CELLS, INCIDENTS, KEY_INCIDENT, LOCKS};
 
     use super::*;
 
@@ -70,8 +70,24 @@ mod tests {
     }
 
     #[test]
-    fn the_table_starts_without_retry_and_only_no_lock_fails_when_replicas_wake_together() {
-        assert!(!html().contains(" checked"));
+    fn the_first_view_shows_the_contrast_of_the_partition() {
+        assert!(html().contains(" checked"));
+        for lease in ["pg-lease", "redis-set-nx", "redlock"] {
+            assert_eq!(outcome(lease, KEY_INCIDENT, Retry::On), Some(TickOutcome::Twice), "{lease}");
+        }
+        assert_eq!(outcome("pg-row-lock", KEY_INCIDENT, Retry::On), Some(TickOutcome::Once));
+    }
+
+    #[test]
+    fn the_right_guess_is_what_the_matrix_expects_of_its_cell() {
+        let guesses = &app::lesson::pages::Lesson::step(8).unwrap().scene("t").unwrap().guesses;
+        let right = guesses.iter().flat_map(|guess| guess.right()).map(|choice| choice.value.as_str());
+        let expected = GUESSED_CELLS.map(|(strategy, incident)| outcome(strategy, incident, Retry::On).unwrap().name());
+        assert_eq!(right.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn only_no_lock_fails_when_replicas_wake_together() {
         for lock in LOCKS {
             let is_once = link_to(&format!("retry=off&amp;cell={}/wake-together", lock.strategy)).contains("Paid once");
             assert_eq!(is_once, lock.strategy != "none");

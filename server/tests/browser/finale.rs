@@ -29,6 +29,21 @@ async fn next_goal(learner: &Learner, label: &str) {
     learner.wait_for("[value=lock]:disabled").await;
 }
 
+/// Runs the last job with the finale's solution, then with a claim, and goes back to the switches.
+async fn new_job(learner: &Learner) {
+    learner.follow(".fix-tools [href$=new-job]").await;
+    learner.press("Run it").await;
+    learner.wait_for_text(".fix-review", "only one job run at a time").await;
+    learner.wait_for_text(".fix-try .tl-lanes", "skips").await;
+    learner.inspect("new-job", true).await;
+
+    learner.script("document.querySelector('[name$=strategy]').value = '\"pg-claim\"'").await;
+    learner.press("Run it").await;
+    learner.wait_for_text(".fix-review", "The right lock depends on the job.").await;
+    learner.follow(".fix-tools [href='/lesson/fix']").await;
+    scores(learner, "key", "6 of 6").await;
+}
+
 async fn fix_the_job(learner: Learner) {
     let lab = Served::start();
     learner.to_step(&lab, 8).await;
@@ -78,8 +93,11 @@ async fn fix_the_job(learner: Learner) {
     learner.wait_for(".steps [aria-current] .done").await;
     learner.wait_for("[value=lock]:enabled").await;
     learner.wait_for(".fix-tools [href='/matrix?guard=unique-slot']:not([hidden])").await;
+    learner.wait_for_text(".fix-nights header", "9 jobs, 8 bank calls").await;
+    new_job(&learner).await;
     learner.follow(".fix-tools [href$='on=key']").await;
     scores(&learner, "key", "6 of 6").await;
+    learner.wait_for_text(".fix-nights header", "12 jobs, 11 bank calls").await;
     learner.wait_for_text(".fix-review", "The key alone pays every night once.").await;
     learner.navigate_by(".fix-tools [href$=in-effect]").await;
     learner.wait_for_text("details[open]", "@EnableSchedulerLock").await;

@@ -115,7 +115,7 @@ impl Learner {
     pub async fn submit(&self, name: &str, value: &str) {
         self.script("window.isSamePage = true").await;
         self.press_selector(&format!(
-            ".scene-layout :is(.dock, .stage, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
+            ".scene-layout :is(.dock, .stage, .own) button[name={name}][value='{value}']:not([aria-disabled=true], .without-scripts)"
         ))
         .await;
         self.until(name, "return window.isSamePage && !document.querySelector('.scene-layout[data-busy]')").await;

@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Barrier;
 
-use app::lesson::finale::PATH;
-use app::lesson::finale::data::{FinaleMainPage, FixStatus, NightLine, NightPage, NightStatus};
+use app::lesson::finale::data::{
+    FinaleMainPage, FixStatus, NewJobPage, NewJobResult, NightLine, NightPage, NightStatus,
+};
+use app::lesson::finale::{NEW_JOB_PATH, PATH};
 use course::lesson::finale::{Goal, Switches};
 use domain::outcome::TickNote;
 
-use crate::common::learner::Learner;
+use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::{TRIES, until_some};
 
@@ -168,7 +170,7 @@ fn a_class_shares_six_runs_which_outlast_a_restart() {
 
     lab.restart();
     let latecomer = Learner::new(&lab);
-    assert!(latecomer.page(PATH).contains("reused from earlier"));
+    assert!(latecomer.page(PATH).contains("Real runs, reused."));
     assert_eq!(BTreeSet::from_iter(runs(measured(&latecomer))), shared);
 }
 
@@ -200,4 +202,45 @@ fn every_setting_is_explained_and_only_all_switches_reach_the_extra_goal() {
         assert_eq!(is_best, switches.first_off().is_none(), "{switches}");
         assert_eq!(page.has_more_hints, !is_best, "{switches}");
     }
+}
+
+#[test]
+fn the_key_alone_costs_more_jobs_and_calls_than_the_key_with_the_lock() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let costs = |on: &str| {
+        assert_eq!(learner.ask("GET", &format!("{PATH}?on={on}"), "", "").status, 303);
+        let tallies: Vec<_> = measured(&learner).nights.iter().map(|line| line.status.tally().unwrap()).collect();
+        (tallies.iter().map(|tally| tally.jobs).sum::<u32>(), tallies.iter().map(|tally| tally.bank_calls).sum::<u32>())
+    };
+    assert_eq!(costs("key"), (12, 11));
+    assert_eq!(costs("lock,at-least,retry,renew,key"), (9, 8));
+}
+
+#[test]
+fn the_finales_solution_fails_the_last_job_and_a_claim_passes_it_but_not_the_homework() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let page = || learner.json::<NewJobPage>(&format!("/api{NEW_JOB_PATH}"));
+    let homework = learner.page("/homework");
+    let first_choice = page().progress.choice;
+    let run_with = |strategy: &str| {
+        let mut choice = first_choice.clone();
+        choice.insert("story5.strategy".to_owned(), strategy.to_owned());
+        let fields: Vec<(&str, &str)> = choice.iter().map(|(name, value)| (&**name, &**value)).collect();
+        learner.press(NEW_JOB_PATH, &form(&fields)).status
+    };
+
+    assert_eq!(run_with("\"pg-claim\"\nlease_ms = 1"), 422);
+    assert_eq!(page().progress.result, None);
+
+    assert_eq!(run_with(&first_choice["story5.strategy"]), 303);
+    assert!(page().headline.contains("only one job run at a time"), "{:?}", page().progress);
+
+    assert_eq!(run_with("\"pg-claim\""), 303);
+    let progress = page().progress;
+    assert_eq!(progress.result, Some(NewJobResult::Passed));
+    let timeline: film::timeline::Timeline = learner.json(&format!("/api/runs/{}/timeline", progress.run.unwrap()));
+    assert_eq!(timeline.marks.iter().filter(|mark| mark.kind == film::timeline::MarkKind::Paid).count(), 2);
+    assert_eq!(learner.page("/homework"), homework);
 }

@@ -16,16 +16,20 @@ fn every_page_exists() {
     for step in course::lesson::STEPS {
         assert!(agenda.contains(&format!("href=\"/lesson/{}\"", step.number)));
         let page = learner.page(&format!("/lesson/{}", step.number));
-        let opening = if [3, 4].contains(&step.number) { "Your goal" } else { "Before it runs" };
+        let opening = if step.number == 3 { "Your goal" } else { "Before it runs" };
         assert!(page.contains(opening) && page.contains("id=\"lede\""), "{}", step.number);
         assert!(agenda.contains(&format!("{} min", app::lesson::pages::minutes::of_step(step.number))));
         assert_eq!(page.matches("<main").count(), 1);
         assert_eq!(page.matches("<h1").count(), 1);
     }
-    assert!(agenda.contains("/lesson/1?scene=two&amp;route=short"));
+    let next_stop = || learner.ask("GET", "/lesson/short", "", "").header("location").unwrap().to_owned();
+    assert!(agenda.contains("href=\"/lesson/short\""));
+    assert_eq!(next_stop(), "/lesson/1?scene=two&route=short");
     assert!(learner.page("/lesson/1?scene=key&route=short").contains("/lesson/5?scene=crash"));
     let bridged = learner.page("/lesson/5?scene=crash&route=short");
     assert!(["Short route, ", "3 of 5", "We skip ahead"].iter().all(|words| bridged.contains(words)));
+    assert!(bridged.contains("Or leave it for the full lesson"));
+    assert_eq!(next_stop(), "/lesson/5?scene=crash&route=short");
     assert!(learner.page("/lesson").contains("/lesson/5?scene=crash&amp;route=short"));
     assert!(!learner.page("/lesson/5").contains("We skip ahead"));
     assert!(!learner.page("/lesson").contains("Go on with the short route"));

@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 
 use course::lesson::finale::review::{MAX_REPEATS, Review};
-use course::lesson::finale::{self, FinaleAnswer, FinaleQuestion, Goal, NIGHTS, Switch, Switches, listing};
+use course::lesson::finale::{self, FinaleAnswer, FinaleQuestion, Goal, NIGHTS, Switch, Switches, listing, new_job};
 use domain::incident::Incident;
 use film::{Animation, Film};
 use serde::{Deserialize, Serialize};
 
 use super::PATH;
 use super::data::{
-    CodeLine, FinaleMainPage, FixStatus, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, SwitchLine,
+    CodeLine, FinaleMainPage, FixStatus, GoalLine, NewJobPage, NewJobProgress, NewJobResult, NightLine, NightPage,
+    NightStatus, QuestionLine, SwitchLine,
 };
+use crate::homework::forms;
+use crate::lesson::pages::short_route;
 use crate::lesson::scenes::data::StepProgress;
 
 /// What the server stores about a learner in the finale.
@@ -91,10 +94,7 @@ pub fn main_page(
     let review = runs.review();
     let fix_status = runs.fix_status();
     let (headline, comment) = match fix_status {
-        FixStatus::Running => (
-            "The nights are running.".to_owned(),
-            "Each one gets its own two replicas, Postgres and bank. We skip the minutes in which they are only waiting.",
-        ),
+        FixStatus::Running => ("The nights are running.".to_owned(), "Each has real replicas, Postgres and a bank."),
         FixStatus::Inconclusive => (
             "Some nights have no result.".to_owned(),
             "That says nothing about your job. It can happen on a busy machine, so run them again.",
@@ -107,6 +107,7 @@ pub fn main_page(
     FinaleMainPage {
         steps,
         route: None,
+        route_stops: short_route::stops(),
         goal,
         switches: Switch::ALL.map(|switch| switch_line(progress, switch)).into(),
         code: code_lines(progress),
@@ -206,6 +207,20 @@ pub fn night(
         shown: runs.night_line(night, None),
         animation: Animation::of(film),
     }
+}
+
+pub fn new_job(mut progress: NewJobProgress, steps: Vec<StepProgress>) -> NewJobPage {
+    for (key, value) in new_job::FIRST_CHOICE {
+        progress.choice.entry(format!("{}.{key}", new_job::STORY.name)).or_insert_with(|| value.to_owned());
+    }
+
+    let (headline, comment) = match &progress.result {
+        None => (new_job::TITLE, new_job::INTRO.to_owned()),
+        Some(NewJobResult::Passed) => (new_job::HEADLINE, new_job::CONCLUSION.to_owned()),
+        Some(NewJobResult::Failed { why, observed }) => (why.as_str(), observed.clone()),
+    };
+    let hint = matches!(progress.result, Some(NewJobResult::Failed { .. })).then(|| new_job::HINT.to_owned());
+    NewJobPage { steps, story: forms::story(new_job::STORY), headline: headline.to_owned(), comment, hint, progress }
 }
 
 fn setup_facts(switches: Switches) -> [(&'static str, &'static str); 3] {

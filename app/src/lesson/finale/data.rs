@@ -3,11 +3,14 @@
 //! In the finale, the learner turns on *switches*, each of which changes the job's code. Every setting is tested by six
 //! *nights*, which are runs with one incident each.
 
+use std::collections::BTreeMap;
+
 use domain::incident::Incident;
 use domain::outcome::{Summary, TickOutcome};
-use film::Animation;
+use film::{Animation, Tally};
 use serde::{Deserialize, Serialize};
 
+use crate::homework::data::StoryForm;
 use crate::lesson::scenes::data::{RouteStop, StepProgress};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -15,6 +18,8 @@ pub struct FinaleMainPage {
     pub steps: Vec<StepProgress>,
     /// Set if the learner has come by the short route.
     pub route: Option<RouteStop>,
+    /// The address and the title of each stop of that route.
+    pub route_stops: Vec<(String, String)>,
     pub goal: GoalLine,
     pub switches: Vec<SwitchLine>,
     pub code: Vec<CodeLine>,
@@ -110,6 +115,7 @@ pub enum NightStatus {
         run: String,
         last_event: u64,
         summary: Summary,
+        tally: Tally,
     },
     /// Contains the reason.
     Inconclusive(String),
@@ -126,7 +132,40 @@ pub struct NightPage {
     pub animation: Animation,
 }
 
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NewJobPage {
+    pub steps: Vec<StepProgress>,
+    pub story: StoryForm,
+    pub headline: String,
+    pub comment: String,
+    /// Offered after a failure.
+    pub hint: Option<String>,
+    pub progress: NewJobProgress,
+}
+
+/// What the server stores about a learner's latest try at the finale's last job.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NewJobProgress {
+    /// The value of each of the story's fields, by its name.
+    pub choice: BTreeMap<String, String>,
+    pub result: Option<NewJobResult>,
+    /// The id of the run that shows the result.
+    pub run: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum NewJobResult {
+    Passed,
+    Failed { why: String, observed: String },
+}
+
 impl NightStatus {
+    pub fn tally(&self) -> Option<Tally> {
+        let NightStatus::Measured { tally, .. } = self else { return None };
+        Some(*tally)
+    }
+
     pub fn summary(&self) -> Option<&Summary> {
         let NightStatus::Measured { summary, .. } = self else { return None };
         Some(summary)

@@ -1,11 +1,12 @@
 //! The finale's main page. It is one form, whose controls are built once, so that they keep the focus while results
 //! arrive.
 
+use film::Tally;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::data::{CodeLine, FinaleMainPage, FixStatus, GoalLine, NightLine, QuestionLine, SwitchLine};
-use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
+use super::{IN_EFFECT_PATH, NEW_JOB_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::press_by_digit;
 use crate::stage::remote::Remote;
@@ -25,12 +26,16 @@ pub(crate) fn FinaleView(page: FinaleMainPage) -> impl IntoView {
     press_by_digit(".fix-asks .opt, .fix:not(:has(.fix-asks)) [role=switch]");
     let steps = memo(move || page.read().steps.clone());
     let is_ready = move || !remote.is_busy() && page.read().fix_status != FixStatus::Running;
+    let bar = move || {
+        let page = page.read_untracked();
+        step_bar(&steps.read(), Some(NUMBER), page.route.zip(Some(&page.route_stops[..])))
+    };
     view! {
-        {reactive(move || step_bar(&steps.read(), Some(NUMBER), page.read_untracked().route))}
+        {reactive(bar)}
         <form class="fix" method="post" action=PATH data-ready=is_ready on:submit=move |event| remote.submit(&event)>
             <header class="fix-intro">
                 <h1 class="sr">"Fix the job"</h1>
-                <p>"This is the job from step 1. Each switch changes its code, and all six nights run again."</p>
+                <p>"This is the job from step 1. Each switch changes its code, and reruns six nights."</p>
             </header>
             {goal(page)}
             {remote.alert()}
@@ -159,12 +164,17 @@ fn nights(page: PageSignal) -> AnyView {
     let count = page.read_untracked().nights.len();
     let all = (0..count).map(|index| night(memo(move || page.read().nights[index].clone())));
     let origin = move || match page.read().is_reused {
-        true => "Real runs, reused from earlier. Click one to watch it.",
-        false => "Real runs. Click one to watch it.",
+        true => "Real runs, reused. Click to watch.",
+        false => "Real runs. Click to watch.",
+    };
+    let total = move || {
+        let tallies: Vec<Tally> = page.read().nights.iter().map(|line| line.status.tally()).collect::<Option<_>>()?;
+        let sum = |count: fn(&Tally) -> u32| tallies.iter().map(count).sum();
+        Some(format!("In all: {}", cost(sum(|tally| tally.jobs), sum(|tally| tally.bank_calls))))
     };
     view! {
         <section class="panel fix-nights">
-            <header><h2>"Six bad nights"</h2><small>{reactive(origin)}</small></header>
+            <header><h2>"Six bad nights"</h2><small>{reactive(origin)}</small><span class="fix-cost">{reactive(total)}</span></header>
             {all.collect_view()}
         </section>
     }
@@ -177,6 +187,7 @@ fn night(line: Memo<NightLine>) -> AnyView {
         let text = format!("was {}", line.read().previous_outcome?.name());
         Some(view! { <span class="fix-was">{text}<Icon name="arrow" small=true /></span> })
     };
+    let cost = move || line.read().status.tally().map(|tally| cost(tally.jobs, tally.bank_calls));
     let notes = move || line.read().status.summary().map(|summary| outcome::notes(&summary.details()));
     view! {
         <a href=move || line.read().path.clone() data-night=night.name()>
@@ -185,10 +196,16 @@ fn night(line: Memo<NightLine>) -> AnyView {
             <span class="fix-result">{reactive(previous_outcome)}{reactive(move || chip(&line.read().status))}</span>
             <span class="oc-notes">{reactive(notes)}</span>
             <span class="fix-cause">{reactive(move || line.read().cause.clone())}</span>
+            <span class="fix-cost">{reactive(cost)}</span>
             <Icon name="right" />
         </a>
     }
     .into_any()
+}
+
+fn cost(jobs: u32, bank_calls: u32) -> String {
+    let plural = |count| if count == 1 { "" } else { "s" };
+    format!("{jobs} job{}, {bank_calls} bank call{}", plural(jobs), plural(bank_calls))
 }
 
 fn feedback_panel(page: PageSignal) -> AnyView {
@@ -250,7 +267,8 @@ fn action_buttons(page: PageSignal) -> AnyView {
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>
             <a class="btn" href=MATRIX_WITH_KEY hidden=move || !is_finished()>"Compare all locks"</a>
             <a class="btn" href=IN_EFFECT_PATH hidden=move || !is_finished()>"Before you ship it"</a>
-            <a class="btn btn-main" href="/lesson/guide" hidden=move || !is_finished()>"Your own job"<Icon name="arrow" /></a>
+            <a class="btn" href="/lesson/guide" hidden=move || !is_finished() || page.read().route.is_none()>"Your own job"</a>
+            <a class="btn btn-main" href=NEW_JOB_PATH hidden=move || !is_finished()>"One more job"<Icon name="arrow" /></a>
         </p>
     }
     .into_any()

@@ -6,11 +6,13 @@
 //! | `compose` | makes that data from the runs; server only |
 //! | `main_page` | the goal, the switches, the listing and the six results |
 //! | `night` | one night on the stage |
+//! | `new_job` | the job that follows, for which the solution is wrong |
 
 #[cfg(feature = "ssr")]
 pub mod compose;
 pub mod data;
 mod main_page;
+mod new_job;
 mod night;
 #[cfg(all(test, feature = "ssr"))]
 mod tests;
@@ -18,7 +20,7 @@ mod tests;
 use leptos::prelude::*;
 
 #[cfg(feature = "ssr")]
-use self::data::{FinaleMainPage, NightPage};
+use self::data::{FinaleMainPage, NewJobPage, NightPage};
 use self::data::{NightLine, NightStatus};
 use crate::stage::remote::Poll;
 #[cfg(feature = "ssr")]
@@ -26,6 +28,7 @@ use crate::ui::frame::IslandRoot;
 use crate::ui::outcome::Chip;
 
 pub const PATH: &str = "/lesson/fix";
+pub const NEW_JOB_PATH: &str = "/lesson/fix/new-job";
 /// Shows the part of `/diagnose` about a lock that does nothing.
 pub const IN_EFFECT_PATH: &str = "/lesson/fix/in-effect";
 /// The finale's place in the list of steps. No page shows it.
@@ -36,6 +39,7 @@ pub const NUMBER: u8 = 9;
 pub enum FinalePage {
     Main(FinaleMainPage),
     Night(NightPage),
+    NewJob(NewJobPage),
 }
 
 #[cfg(feature = "ssr")]
@@ -47,6 +51,9 @@ impl FinalePage {
             }
             FinalePage::Night(page) => {
                 view! { <IslandRoot id="fix-night"><night::NightView first=page /></IslandRoot> }.into_any()
+            }
+            FinalePage::NewJob(page) => {
+                view! { <IslandRoot id="fix-new-job"><new_job::NewJobView page /></IslandRoot> }.into_any()
             }
         };
         view! { <main id="main" class="lesson">{content}</main> }.into_any()

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::finale::{FinaleAnswer, Goal, MINUTES, NIGHTS};
+use course::lesson::finale::{FinaleAnswer, Goal, MINUTES, NIGHTS, new_job};
 use domain::outcome::{Summary, TickNote, TickOutcome};
 
 use super::compose::{self, FinaleProgress, NightRuns};
-use super::data::{FinaleMainPage, NightStatus};
+use super::data::{FinaleMainPage, NewJobProgress, NewJobResult, NightStatus};
 use super::main_page::FinaleView;
 use crate::ui::static_html;
 use leptos::prelude::*;
@@ -44,7 +44,12 @@ fn status(cell: &str) -> NightStatus {
     let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| cell.starts_with(outcome.name())).unwrap();
     let signs = [('¹', TickNote::BothRan), ('²', TickNote::RepeatIgnored), ('³', TickNote::ByFormerHolder)];
     let notes = signs.into_iter().filter(|(sign, _)| cell.contains(*sign)).map(|(_, note)| note).collect();
-    NightStatus::Measured { run: String::new(), last_event: 1, summary: Summary::single(outcome, notes) }
+    NightStatus::Measured {
+        run: String::new(),
+        last_event: 1,
+        summary: Summary::single(outcome, notes),
+        tally: Default::default(),
+    }
 }
 
 fn page(goal: Goal, now: &NightRuns, before: &NightRuns) -> FinaleMainPage {
@@ -127,4 +132,17 @@ fn the_minutes_are_those_of_the_text() {
     let minutes = (seconds + 30) / 60;
     assert_eq!(usize::from(MINUTES), minutes, "{words} words, {seconds} s");
     assert!(minutes <= 6);
+}
+
+#[test]
+fn the_minutes_of_the_last_job_are_those_of_its_text() {
+    let failed = NewJobResult::Failed { why: "word ".repeat(18), observed: "word ".repeat(25) };
+    let texts = [None, Some(failed), Some(NewJobResult::Passed)].map(|result| {
+        let page = compose::new_job(NewJobProgress { result, ..NewJobProgress::default() }, Vec::new());
+        format!("{} {}", page.headline, page.comment)
+    });
+    let words = course::lesson::minutes::words(&format!("{} {}", new_job::STORY.text, texts.join(" ")));
+
+    let effort = course::lesson::minutes::LearnerEffort { words, clicks: 5, pictures: 1, puzzles: 1 };
+    assert_eq!((effort.seconds() / 60.0).round(), f64::from(new_job::MINUTES), "{words} words");
 }

@@ -1,6 +1,5 @@
 //! The list of all steps with the learner's progress (`/lesson`).
 
-use course::lesson::{SHORT_ROUTE, finale};
 use leptos::prelude::*;
 
 use super::content::Lesson;
@@ -60,7 +59,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
 fn short_route_offer() -> AnyView {
     view! {
         "If you’re short of time, "
-        <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the {}-minute route", short_route::MINUTES)}</a>
+        <a href=short_route::PATH>{format!("take the {}-minute route", short_route::MINUTES)}</a>
         ": you see the collision, add an idempotency key and a retry, break the lease, and fix the job."
     }
     .into_any()
@@ -68,9 +67,9 @@ fn short_route_offer() -> AnyView {
 
 fn step_row(step: &StepProgress) -> AnyView {
     let progress = (step.done > 0 && !step.is_done).then(|| format!("{} of {} done · ", step.done, step.tasks));
-    let minutes = if step.is_finale() { finale::MINUTES } else { super::minutes::of_step(step.number) };
-    let topic =
-        Lesson::step(step.number).map_or("The finale: five switches and six bad nights", |text| &text.page.topic);
+    let minutes = if step.is_finale() { super::minutes::OF_FINALE } else { super::minutes::of_step(step.number) };
+    let topic = Lesson::step(step.number)
+        .map_or("The finale: five switches, six bad nights, and one more job", |text| &text.page.topic);
     view! {
         <li class="panel">
             {badge(step)}

@@ -20,11 +20,10 @@ const TAKEAWAYS: [&str; STEPS.len()] = [
      critical section.",
     "A timeout is neither a yes nor a no. The lock may be yours, and the payment may have arrived.",
     "A lease frees the lock of a dead holder, but a holder that was only paused can wake up and still pay.",
-    "In a partition, a lock gives up safety or liveness. If it expires, the tick can be paid twice, and if it waits, \
-     the tick can stay unpaid.",
+    "A claim pays at most once, and a lease with a retry at least once. Five nodes change neither.",
     "A test of a lock has to force the bad order of events, and then count the payments.",
-    "Know which failure your lock covers, and leave the rest to the bank: a fencing token stops a former holder, and \
-     an idempotency key stops a repeat.",
+    "In a partition, a lock gives up safety or liveness. Know which failure your lock covers, and leave the rest to \
+     the bank: a fencing token stops a former holder, and an idempotency key stops a repeat.",
 ];
 
 const FINALE_TAKEAWAY: &str =
@@ -177,7 +176,7 @@ mod tests {
     #[test]
     fn a_finished_step_leads_with_its_takeaway() {
         let takeaways =
-            [(3, "needs one atomic step"), (6, "gives up safety or liveness"), (8, "which failure your lock")];
+            [(3, "needs one atomic step"), (6, "A claim pays at most once"), (8, "which failure your lock")];
         for step in STEPS {
             let mut data = CertificateData::default();
             for task in step.tasks {

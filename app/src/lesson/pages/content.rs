@@ -12,7 +12,7 @@ use course::lesson::scene::ExpectedEnding;
 use course::lesson::{GLOSSARY, STEPS};
 use film::SyncPoint;
 
-use super::read;
+use super::{job_setups, read};
 use crate::lesson::scenes::data::{Question, SceneData, ScenePage};
 use crate::ui::markup::MatrixClaim;
 
@@ -40,7 +40,7 @@ pub struct StepText {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
-    /// The sync points of each scene, by the scene's id.
+    /// The sync points of each scene, by the scene's id. Those that follow a decision are under its [`branch_id`].
     pub sync_points: BTreeMap<String, Vec<SyncPoint>>,
     /// The caption at which a scene with one run stops for its key question, by the scene's id.
     pub stop_captions: BTreeMap<String, String>,
@@ -73,8 +73,14 @@ static PARSED_LESSON: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
         problems.extend(new_problems.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
         steps.insert(step.number, text);
     }
+    job_setups::fill(&mut steps);
     if problems.is_empty() { Ok(Lesson { steps, terms }) } else { Err(problems) }
 });
+
+/// Names what follows one answer to a scene's decision.
+pub(super) fn branch_id(scene: &str, answer: &str) -> String {
+    format!("{scene}/{answer}")
+}
 
 impl Lesson {
     /// Returns the parsed lesson, or the list of parse errors.
@@ -117,9 +123,24 @@ impl StepText {
         matching.map(|sync_point| SyncPoint { run: None, ..sync_point }).collect()
     }
 
-    /// All predictions, key questions and quiz questions.
+    /// The sync points of a scene with a decision. Without an answer, it goes on as after the first choice.
+    pub fn sync_points_after(&self, scene: &SceneData, answer: Option<&str>) -> Vec<SyncPoint> {
+        let first_choice = scene.decision().and_then(|decision| decision.choices.first());
+        let answer = answer.or(first_choice.map(|choice| &*choice.value)).unwrap_or_default();
+        let of = |id: &str| self.sync_points.get(id).cloned().unwrap_or_default();
+
+        let mut sync_points = of(&scene.id);
+        let last = sync_points.pop();
+        sync_points.extend(of(&branch_id(&scene.id, answer)).into_iter().chain(last));
+        sync_points
+    }
+
+    /// All predictions, key questions, guesses and quiz questions.
     pub fn questions(&self) -> impl Iterator<Item = &Question> {
-        self.page.scenes.iter().flat_map(|scene| scene.prediction.iter().chain(&scene.key_question)).chain(self.quiz())
+        let scenes = self.page.scenes.iter();
+        let questions =
+            scenes.flat_map(|scene| scene.prediction.iter().chain(&scene.key_question).chain(&scene.guesses));
+        questions.chain(self.quiz())
     }
 
     pub fn quiz(&self) -> impl Iterator<Item = &Question> {

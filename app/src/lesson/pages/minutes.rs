@@ -1,6 +1,7 @@
 //! Computes from a scene's text how long it takes a learner who makes no mistake. Code and labels on the stage count as
 //! part of the picture, and captions count for as long as they are shown.
 
+use course::lesson::finale;
 use course::lesson::learner_test::{ASSERTIONS, BUGS, FAULT_POINTS, FAULTS, LearnerTest};
 use course::lesson::minutes::{LearnerEffort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle::{self, Puzzle};
@@ -12,6 +13,10 @@ use crate::stage::player::step_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
 pub const TRADEOFF_WORDS: usize = 489;
+/// The words that a learner reads of step 7's two recorded tests. The server's test checks this number too.
+pub const APP_TEST_WORDS: usize = 190;
+/// The short route leaves out the finale's last job.
+pub const OF_FINALE: u8 = finale::MINUTES + finale::new_job::MINUTES;
 /// The words on the button that leads on.
 const NEXT_BUTTON_WORDS: usize = 4;
 /// The learner tries a lease that is too short, one that is too long, and a renewed one. Each takes two clicks.
@@ -52,7 +57,10 @@ pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
         puzzles: 0,
     };
     let mut sync_points = text.sync_points.get(&scene.id).cloned().unwrap_or_default();
-    if let Some(question) = &scene.prediction {
+    if scene.decision().is_some() {
+        sync_points = text.sync_points_after(scene, None);
+    }
+    for question in scene.prediction.iter().chain(&scene.guesses) {
         effort.words +=
             question_words(question) + question.choices.iter().map(|choice| words(&choice.note)).sum::<usize>();
         effort.clicks += 1;
@@ -62,6 +70,7 @@ pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
         Some(Activity::Quiz(questions)) => questions.iter().for_each(|question| add_question(&mut effort, question)),
         Some(Activity::Puzzle(id)) => puzzle::find(id).iter().for_each(|puzzle| add_puzzle(&mut effort, puzzle)),
         Some(Activity::Tradeoffs(_)) => effort.words += TRADEOFF_WORDS,
+        Some(Activity::AppTests(_)) => effort.words += APP_TEST_WORDS,
         None if scene.picture == PictureKind::Test => {
             add_test_form(&mut effort);
             sync_points = LearnerTest::default().sync_points(&[]);

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | [`content`] | the parsed texts of all steps, and the glossary |
 //! | `read` | parses a step's text: Markdown with embeds for scenes, questions and tasks |
+//! | `job_setups` | how the job is set up in each scene |
+//! | [`app_tests`] | the recorded tests of two real applications, in step 7 |
 //! | `minutes` | how long each scene takes, computed from its text |
 //! | [`short_route`] | the links from one scene of the short route to the next |
 //! | [`state`] | the learner's answers and proofs |
@@ -11,11 +13,13 @@
 //! | `agenda`, [`step`], [`guide`], `glossary`, [`systems`], [`certificate`] | the pages |
 
 mod agenda;
+pub mod app_tests;
 pub mod certificate;
 pub mod content;
 pub mod decision;
 mod glossary;
 pub mod guide;
+mod job_setups;
 pub mod minutes;
 mod read;
 pub mod short_route;
@@ -56,7 +60,7 @@ pub enum LessonPage {
 
 /// How long the whole lesson takes.
 pub(crate) fn minutes() -> u8 {
-    course::lesson::STEPS.iter().map(|step| minutes::of_step(step.number)).sum::<u8>() + course::lesson::finale::MINUTES
+    course::lesson::STEPS.iter().map(|step| minutes::of_step(step.number)).sum::<u8>() + minutes::OF_FINALE
 }
 
 impl LessonPage {

@@ -9,7 +9,7 @@ use course::lesson::{Check, LessonStep, scripts};
 use film::{Animation, Film, PictureKind, SyncMoment, SyncPoint};
 use pulldown_cmark::{Event, Options, Parser};
 
-use super::content::{StepText, TaskText, Term};
+use super::content::{StepText, TaskText, Term, branch_id};
 use crate::lesson::scenes::data::{
     Activity, Choice, Question, RelatedExercise, SceneData, SceneRunData, SceneSwitch, StrategyIntro,
 };
@@ -137,7 +137,20 @@ impl<'a> StepParser<'a> {
             "scene" => self.scene(step, header, body),
             "activity" => self.activity(step, header, body),
             "prediction" | "key" => self.scene_question(kind, header, body),
-            "tradeoffs" => self.tradeoffs(header, body),
+            "decision" => self.decision(header, body),
+            "tradeoffs" => self.table(step, header, body, Activity::Tradeoffs(String::new())),
+            "app-tests" => self.table(step, header, body, Activity::AppTests(String::new())),
+            "guesses" => {
+                let guesses = self.parse_quiz(body);
+                if let Some(scene) = self.earlier_scene(kind, header) {
+                    scene.guesses = guesses;
+                }
+            }
+            "statement" => {
+                if let Some(scene) = self.earlier_scene(kind, header) {
+                    scene.statement = body.iter().map(|line| highlight::html("sql", line)).collect();
+                }
+            }
             "task" => self.parse_task(header, body),
             "explain" => self.add_to_explanation(&body.join("\n")),
             "real" => self.add_to_explanation(&format!("### In practice: {header}\n\n{}", body.join("\n"))),
@@ -151,10 +164,18 @@ impl<'a> StepParser<'a> {
                 self.fill_activities(header, Activity::Quiz(questions));
             }
             other => self.problems.push(format!(
-                "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, meet, \
-                 editor, quiz or tradeoffs"
+                "unknown embed type {other:?}; use scene, activity, prediction, key, decision, task, explain, real, \
+                 meet, statement, editor, quiz, tradeoffs, app-tests or guesses"
             )),
         }
+    }
+
+    fn earlier_scene(&mut self, kind: &str, id: &str) -> Option<&mut SceneData> {
+        let scene = self.text.page.scenes.iter_mut().find(|scene| scene.id == id);
+        if scene.is_none() {
+            self.problems.push(format!("`{kind} {id}` must name an earlier scene"));
+        }
+        scene
     }
 
     /// All text outside scenes and questions belongs to the explanation.
@@ -231,23 +252,10 @@ impl<'a> StepParser<'a> {
         self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..data });
     }
 
-    /// Parses the tab with the trade-offs: `id | title | subtitle`, `! headline` and `= text`. The server adds the table.
-    fn tradeoffs(&mut self, header: &str, body: &[&str]) {
-        let [id, title, subtitle] = columns(header).map(str::to_owned);
-        let mut line =
-            |start| self.inline_html(body.iter().find_map(|line| line.strip_prefix(start)).unwrap_or_default());
-        let headline = line("! ");
-        let after = line("= ");
-        let activity = Some(Activity::Tradeoffs(String::new()));
-        self.text.page.scenes.push(SceneData {
-            id,
-            title,
-            subtitle,
-            headline,
-            after,
-            activity,
-            ..SceneData::default()
-        });
+    /// Parses a tab with a table of results, which the server adds. It is written like an activity, and has no task.
+    fn table(&mut self, step: &LessonStep, header: &str, body: &[&str], activity: Activity) {
+        let data = self.scene_block(step, header, body);
+        self.text.page.scenes.push(SceneData { activity: Some(activity), ..data });
     }
 
     /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far, or
@@ -271,6 +279,7 @@ impl<'a> StepParser<'a> {
     /// - `~ code | code`, for the lines that the scene adds to the job
     /// - `& label | text`, for a switch and what it changes
     /// - `^ id | label`, for a button that leads from the conclusion to an extra
+    /// - `< id`, if the scene only opens that scene or activity, and shares its tab
     /// - `> label`, if the scene stops until the learner strikes with this button
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn scene_block(&mut self, step: &LessonStep, header: &str, body: &[&str]) -> SceneData {
@@ -281,6 +290,7 @@ impl<'a> StepParser<'a> {
             match line.split_at_checked(2) {
                 Some(("+ ", run)) => data.runs.push(self.parse_run(run)),
                 Some(("@ ", sync_point)) => self.parse_sync_point(&data.id, sync_point),
+                Some(("< ", id)) => data.opens = Some(id.to_owned()),
                 Some(("> ", text)) => data.strike_label = Some(plain_text(text)),
                 Some(("~ ", code)) => data.added_code.extend(code.split('|').map(|code| code.trim().to_owned())),
                 Some(("& ", switch)) => {
@@ -357,6 +367,25 @@ impl<'a> StepParser<'a> {
                 .problems
                 .push(format!("question {id:?} must name an earlier scene in its header: `{id} in <scene>`")),
         }
+    }
+
+    /// Parses a question without a right answer, at which a scene stops. The header is `id in scene`. Each choice is
+    /// followed by the sync points that it leads to. They come before the scene's last one.
+    fn decision(&mut self, header: &str, body: &[&str]) {
+        let (_, scene) = header.split_once(" in ").unwrap_or_default();
+        let mut question = Vec::new();
+        let mut branch = String::new();
+        for line in body {
+            if let Some(choice) = line.strip_prefix("- ") {
+                branch = branch_id(scene, columns::<2>(choice)[0]);
+            }
+            match line.strip_prefix("@ ") {
+                Some(sync_point) => self.parse_sync_point(&branch, sync_point),
+                None => question.push(*line),
+            }
+        }
+
+        self.scene_question("key", header, &question);
     }
 
     /// Parses the body of a question: its text, a line `- value | text | note` per choice (`- value * | …` if it is

@@ -8,6 +8,9 @@ use crate::lesson::scenes::data::{RouteStop, ScenePage, ShortRouteLink};
 /// What the agenda promises. A test adds up the route's scenes and the finale.
 pub(crate) const MINUTES: u8 = 15;
 
+/// Leads to the stop at which the learner has left the route.
+pub const PATH: &str = "/lesson/short";
+
 pub const FINALE: RouteStop = RouteStop { number: SHORT_ROUTE.len() + 1, count: SHORT_ROUTE.len() + 1 };
 
 /// Stands before the story of the first scene after the steps that the route leaves out.
@@ -20,16 +23,19 @@ pub fn path((step, scene): (u8, &str)) -> String {
 /// Where the route leads from this scene. `None` if the scene is not on it.
 pub(super) fn next_link(step: u8, scene: &str) -> Option<ShortRouteLink> {
     let index = SHORT_ROUTE.iter().position(|stop| *stop == (step, scene))?;
-    let title = match SHORT_ROUTE.get(index + 1) {
-        Some(&(step, next)) => Lesson::step(step)?.scene(next)?.title.clone(),
-        None => finale::TITLE.to_owned(),
-    };
-    let stop = RouteStop { number: index + 1, ..FINALE };
-    Some(ShortRouteLink { from: scene.to_owned(), stop, path: path_of(stop.number + 1), title })
+    let (path, title) = stops().into_iter().nth(index + 1)?;
+    Some(ShortRouteLink { from: scene.to_owned(), stop: RouteStop { number: index + 1, ..FINALE }, path, title })
+}
+
+/// The address and the title of each stop.
+pub fn stops() -> Vec<(String, String)> {
+    let scene_title = |(step, scene): (u8, &str)| Some(Lesson::step(step)?.scene(scene)?.title.clone());
+    let titles = SHORT_ROUTE.into_iter().filter_map(scene_title).chain([finale::TITLE.to_owned()]);
+    (1..).map(path_of).zip(titles).collect()
 }
 
 /// The address of the stop with this number, counted from 1.
-pub(crate) fn path_of(number: usize) -> String {
+pub fn path_of(number: usize) -> String {
     match SHORT_ROUTE.get(number.saturating_sub(1)) {
         Some(stop) => path(*stop),
         None => format!("{}?route=short", crate::lesson::finale::PATH),
@@ -41,6 +47,7 @@ pub(crate) fn path_of(number: usize) -> String {
 pub fn join(page: &mut ScenePage) -> Option<RouteStop> {
     let (step, scene_id) = (page.step, page.learner.scene.as_str());
     page.shortcuts = page.scenes.iter().filter_map(|scene| next_link(step, &scene.id)).collect();
+    page.route_stops = stops();
     let follows_gap = SHORT_ROUTE.windows(2).any(|stops| stops[1] == (step, scene_id) && stops[0].0 != step);
     if let Some(scene) = page.scenes.iter_mut().find(|scene| follows_gap && scene.id == scene_id) {
         scene.html.insert_str(0, SKIP_AHEAD_HTML);

@@ -7,6 +7,7 @@ use film::PictureKind;
 
 use super::{Lesson, minutes, short_route};
 use crate::lesson::scenes::data::SceneData;
+use crate::lesson::scenes::job_setup::StripItem;
 use crate::ui::markup::term_id;
 
 /// The allowed number of words in a lesson step, with its extras and its explanation.
@@ -40,10 +41,10 @@ fn the_texts_open_every_scenario_and_no_other() {
 }
 
 #[test]
-fn steps_and_finale_take_55_minutes_at_most() {
+fn steps_and_finale_take_60_minutes_at_most() {
     let steps: Vec<f64> = lesson().steps.values().map(|text| minutes::step_seconds(text) / 60.0).collect();
-    assert!(steps.iter().sum::<f64>() + f64::from(finale::MINUTES) <= 55.0, "{steps:.2?}");
-    assert!(super::minutes() <= 55, "rounded, {steps:.2?} are too many");
+    assert!(steps.iter().sum::<f64>() + f64::from(minutes::OF_FINALE) <= 60.0, "{steps:.2?}");
+    assert!(super::minutes() <= 60, "rounded, {steps:.2?} are too many");
     for text in lesson().steps.values() {
         let watched =
             |scene: &&SceneData| !scene.is_extra && scene.activity.is_none() && scene.picture != PictureKind::Test;
@@ -98,6 +99,47 @@ fn the_lesson_keeps_the_learner_busy() {
 
 fn main_scenes() -> impl Iterator<Item = &'static SceneData> {
     lesson().steps.values().flat_map(|text| &text.page.scenes).filter(|scene| !scene.is_extra)
+}
+
+#[test]
+fn the_main_route_has_26_tabs_at_most_and_each_opener_comes_right_before_its_scene() {
+    let scenes: Vec<&SceneData> = main_scenes().collect();
+    assert!(scenes.iter().filter(|scene| scene.opens.is_none()).count() <= 26);
+    for pair in scenes.windows(2) {
+        assert!(pair[0].opens.iter().all(|id| *id == pair[1].id && pair[1].is_hands_on()), "{}", pair[0].id);
+    }
+}
+
+#[test]
+fn the_strip_shows_each_setting_from_its_introduction_on_and_marks_what_differs() {
+    let strip = |step: u8, scene: &str| {
+        let strip = Lesson::step(step).unwrap().scene(scene).unwrap().job.as_ref().unwrap();
+        let item = |item: StripItem| {
+            format!("{} {}{}", item.setting.titles().0, item.value, if item.is_changed { "*" } else { "" })
+        };
+        strip.items(&strip.setup).into_iter().map(item).collect::<Vec<_>>().join(", ")
+    };
+    assert_eq!(strip(1, "two"), "");
+    assert_eq!(strip(2, "way"), "Store Postgres*, Key off*");
+    assert_eq!(strip(5, "early"), "Store Postgres, Retry on, Renewal off*, Check on*, Key off");
+    assert_eq!(strip(5, "p"), "Store Postgres, Retry on, Renewal off, Check on, Key off");
+    assert!(strip(8, "partition").starts_with("Store varies"), "the strip must not name the lock before the decision");
+}
+
+#[test]
+fn each_answer_in_the_partition_is_shown_on_both_nights() {
+    let text = Lesson::step(8).unwrap();
+    let scene = text.scene("partition").unwrap();
+    for (answer, lock) in [("yes", "Redis key"), ("no", "Row lock")] {
+        let sync_points = text.sync_points_after(scene, Some(answer));
+        let (last, nights) = sync_points.split_last().unwrap();
+        assert!(nights.iter().all(|night| !night.caption.contains("Redis") && !night.caption.contains("row lock")));
+        assert!(last.run.is_none() && last.caption.contains("A Redis key says yes"));
+
+        let ends = nights.iter().filter(|night| night.moment == film::SyncMoment::End);
+        let labels: BTreeSet<&str> = ends.map(|end| &*scene.runs[end.run.unwrap()].label).collect();
+        assert!(labels.into_iter().eq(["alive", "dead"].map(|fate| format!("{lock}, A {fate}"))), "{answer}");
+    }
 }
 
 /// The lines of code of each of a scene's runs. A claim has lines of its own, which are a part of that strategy.
@@ -199,7 +241,9 @@ fn text_and_tasks_match() {
         let mut ids = BTreeSet::new();
         for question in text.questions() {
             assert!(ids.insert(&question.id), "step {number} has two questions {}", question.id);
-            assert!((1..question.choices.len()).contains(&question.right().count()), "step {number}, {}", question.id);
+            let is_decision = text.page.scenes.iter().any(|scene| scene.decision() == Some(question));
+            let has_answer = (1..question.choices.len()).contains(&question.right().count());
+            assert!(has_answer || is_decision, "step {number}, {}", question.id);
         }
     }
 }
@@ -278,7 +322,8 @@ fn scenes_and_their_questions_match() {
             );
             let needs_caption = rules.stop.is_some() && scene.runs.len() == 1;
             assert_eq!(text.stop_captions.contains_key(rules.id), needs_caption, "{name}: the caption of its stop");
-            assert!(scene.key_question.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
+            let has_hint = scene.key_question.iter().all(|key| !key.hint.is_empty());
+            assert!(has_hint || scene.decision().is_some(), "{name}: a key question needs a hint");
             let is_explained = scene.runs.len() == 1
                 || scene.picture == PictureKind::Test
                 || scene.runs.iter().all(|run| !run.after.is_empty());
@@ -314,6 +359,7 @@ fn an_invalid_text_is_reported() {
         (":::scene nine | T\nText.\n+ alone | A\n= End.\n:::", "SCENES"),
         (":::scene one | T\nText.\n+ alone | A | maybe\n! So.\n= End.\n:::", "once, twice"),
         (":::scene one | T\nText.\n+ alone | A | once\n@ A dances | B\n! So.\n= End.\n:::", "no moment"),
+        (":::guesses nine\n:::", "earlier scene"),
         (":::meet nine\n+ a\n- b\n:::", "earlier scene"),
         (":::activity a | T\nText.\n= End.\n:::", "matrix, editor or quiz task"),
         (":::task a | T\nText.\n? x :: one :: two\n:::", "three hints"),

@@ -1,7 +1,8 @@
 //! The data of a lesson step's page. The server embeds all of it in the page. After each change, it resends only
 //! [`LearnerState`].
 //!
-//! A *scene* is one tab of a step, with runs to watch. An *extra* is an optional scene. The *stage* is the animated
+//! A *scene* is one tab of a step, with runs to watch. An *opener* is a short run at the start of another scene's
+//! tab, which shows the mechanism working. An *extra* is an optional scene. The *stage* is the animated
 //! picture of a run, and the *dock* is the panel below it that says what to do next.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use domain::strategy::Anchor;
 use film::{Animation, ListingLine, PictureKind, SceneResult, StageElement, StrategyCost};
 use serde::{Deserialize, Serialize};
 
+use super::job_setup::JobStrip;
 use crate::stage::run_status::RunStatus;
 
 /// The ending of the id under which the wrong first answer to a question is stored.
@@ -28,6 +30,8 @@ pub struct ScenePage {
     pub exercises: Vec<RelatedExercise>,
     /// One link for each of the step's scenes on the short route. Empty unless the learner has come by that route.
     pub shortcuts: Vec<ShortRouteLink>,
+    /// The address and the title of each stop of the short route. Empty, like `shortcuts`, outside it.
+    pub route_stops: Vec<(String, String)>,
     pub learner: LearnerState,
 }
 
@@ -74,6 +78,14 @@ pub struct SceneData {
     pub follow_up: Option<(String, String)>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
+    /// If this is an opener, the id of the scene or activity whose tab it shares.
+    pub opens: Option<String>,
+    /// `None` for a tab without a job.
+    pub job: Option<JobStrip>,
+    /// The lines of a statement as HTML. The prediction asks for the last one.
+    pub statement: Vec<String>,
+    /// What the learner is asked before the tab's table fills.
+    pub guesses: Vec<Question>,
     pub prediction: Option<Question>,
     /// The question at which the scene stops.
     pub key_question: Option<Question>,
@@ -120,6 +132,8 @@ pub enum Activity {
     Quiz(Vec<Question>),
     /// The table of trade-offs, as HTML. It has no task.
     Tradeoffs(String),
+    /// The recorded tests of two real applications, as HTML. They have no task.
+    AppTests(String),
 }
 
 /// One run of a scene.
@@ -276,6 +290,17 @@ pub enum EditorRunState {
     },
 }
 
+impl ScenePage {
+    pub fn opener_of(&self, id: &str) -> Option<&SceneData> {
+        self.scenes.iter().find(|scene| scene.opens.as_deref() == Some(id))
+    }
+
+    /// The title of the tab that a scene is on.
+    pub fn tab_title<'a>(&'a self, scene: &'a SceneData) -> &'a str {
+        &self.scenes.iter().find(|other| Some(&other.id) == scene.opens.as_ref()).unwrap_or(scene).title
+    }
+}
+
 impl Question {
     /// Whether `values` is a well-formed answer. A question with several right choices takes several values.
     pub fn accepts(&self, values: &[impl AsRef<str>]) -> bool {
@@ -309,6 +334,19 @@ impl SceneData {
         }
     }
 
+    /// The HTML of the results that fill in once the learner has made the tab's guesses.
+    pub fn table(&self) -> Option<&str> {
+        match &self.activity {
+            Some(Activity::Tradeoffs(html) | Activity::AppTests(html)) => Some(html),
+            _ => None,
+        }
+    }
+
+    /// The key question, if it has no right answer and decides how the scene goes on.
+    pub fn decision(&self) -> Option<&Question> {
+        self.key_question.as_ref().filter(|question| question.right().next().is_none())
+    }
+
     /// The runs that start together with this one, in a scene with switches.
     pub fn setting_of(&self, script: &str) -> &[SceneRunData] {
         let mut settings = self.runs.chunks(self.picture.runs_per_setting().unwrap_or(usize::MAX));
@@ -319,6 +357,7 @@ impl SceneData {
     pub fn is_hands_on(&self) -> bool {
         self.puzzle().is_some()
             || self.strike_label.is_some()
+            || self.decision().is_some()
             || self.picture == PictureKind::Test
             || self.picture.has_switches()
     }
@@ -340,6 +379,11 @@ impl LearnerState {
     pub fn chosen<'a>(&self, question: &'a Question) -> Vec<&'a Choice> {
         let answer = self.answers.get(&question.id).map_or("", String::as_str);
         question.choices.iter().filter(|choice| answer.split(',').any(|value| value == choice.value)).collect()
+    }
+
+    /// How many of a tab's guesses the learner has made.
+    pub fn guess_count(&self, scene: &SceneData) -> usize {
+        scene.guesses.iter().take_while(|guess| self.answers.contains_key(&guess.id)).count()
     }
 
     /// Whether any run of the scene has a result. If so, it is too late to make a prediction.

@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{Activity, LearnerState, SceneData, ScenePage, SceneRunData, ShortRouteLink};
+use super::data::{LearnerState, SceneData, ScenePage, SceneRunData, ShortRouteLink};
 use crate::stage::player::{AnimationPlayer, PlayMode};
 use crate::stage::remote::{Poll, Remote};
 use crate::stage::run_status::RunStatus;
@@ -46,6 +46,8 @@ pub(crate) struct SceneState {
     pub learner: RwSignal<LearnerState>,
     pub player: AnimationPlayer,
     pub remote: Remote<LearnerState>,
+    /// Of several runs, the one that the learner has put on the stage.
+    pub track_on_stage: RwSignal<Option<usize>>,
 }
 
 impl SceneState {
@@ -56,6 +58,7 @@ impl SceneState {
             page: StoredValue::new(page),
             player: AnimationPlayer::new(std::mem::take(&mut learner.animation), PlayMode::Reading),
             learner: RwSignal::new(learner),
+            track_on_stage: RwSignal::new(None),
         }
     }
 
@@ -114,7 +117,9 @@ impl SceneState {
         let Some(status) = self.status() else {
             return self.scene(|scene| match scene.activity {
                 None => ScenePhase::Predict,
-                Some(Activity::Tradeoffs(_)) => ScenePhase::Done,
+                Some(_) if scene.table().is_some() && self.learner.read().guess_count(scene) == scene.guesses.len() => {
+                    ScenePhase::Done
+                }
                 Some(_) if self.learner.read().is_complete(scene) => ScenePhase::Done,
                 Some(_) => ScenePhase::Activity,
             });

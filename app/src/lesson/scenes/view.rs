@@ -11,6 +11,8 @@ mod dock;
 mod editor;
 mod explanation;
 mod fleet;
+mod guesses;
+mod job_strip;
 mod lease;
 mod one_switch;
 mod picture;
@@ -18,6 +20,7 @@ mod puzzle;
 mod questions;
 mod result;
 mod scheduler_map;
+mod statement;
 pub(crate) mod step_bar;
 mod switches;
 mod tabs;
@@ -121,18 +124,20 @@ fn story(state: SceneState) -> AnyView {
         let first = || state.page(|page| page.shortcuts.first().map(|shortcut| shortcut.from.clone()));
         state.shortcut().map(|shortcut| shortcut.from).or_else(|| previous.cloned().unwrap_or_else(first))
     });
-    let topic_or_way_back = move || match last_stop.get().filter(|_| route.get().is_none()) {
-        Some(scene) => {
-            let href = format!("?scene={scene}&route=short");
-            view! { <a class="story-route" href=href>"Back to the short route"</a> }.into_any()
-        }
-        None => view! { <p class="story-topic">{state.page(|page| page.topic.clone())}</p> }.into_any(),
+    let way_back = move || {
+        let href = format!("?scene={}&route=short", last_stop.get().filter(|_| route.get().is_none())?);
+        Some(view! { <a class="story-route" href=href>"Back to the short route"</a> })
+    };
+    let step_bar = move || {
+        let route = route.get();
+        state.page(|page| step_bar::step_bar(&steps.read(), Some(page.step), route.zip(Some(&page.route_stops[..]))))
     };
     view! {
         <h1 class="sr">{state.page(|page| page.title.clone())}</h1>
-        {reactive(move || step_bar::step_bar(&steps.read(), Some(state.page(|page| page.step)), route.get()))}
-        {reactive(topic_or_way_back)}
+        {reactive(step_bar)}
+        {reactive(way_back)}
         <label class="text-switch"><input type="checkbox" class="sr" />"Text"</label>
+        {job_strip::strip(state)}
     }
     .into_any()
 }

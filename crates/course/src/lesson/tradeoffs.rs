@@ -31,11 +31,21 @@ pub const INCIDENTS: [Incident; 8] = [
     Incident::StoreFailsOver,
 ];
 
+/// The column that the table points at.
+pub const KEY_INCIDENT: Incident = Incident::NetworkPartition;
+
+/// The cells that the learner predicts before the table fills, in the order of the lesson's questions.
+pub const GUESSED_CELLS: [(&str, Incident); 3] = [
+    ("pg-lease", Incident::StoreRestarts),
+    ("pg-claim", Incident::CrashBeforePaying),
+    ("redlock", Incident::NetworkPartition),
+];
+
+pub const WITH_RETRY: &str =
+    "Look at the partition: every lease lets B in and pays twice, and the row lock waits for A, alive or not.";
 pub const WITHOUT_RETRY: &str =
-    "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
-pub const WITH_RETRY: &str = "Now only the claim loses a tick. The others pay twice more often, but a bank can ignore a \
-    repeat, and it can’t make up for a payment that never comes.";
-pub const CAPTION: &str = "The bank checks nothing, and the row lock has a 30-minute limit. In a failover, the \
+    "This is the job from step 1 plus a lock. It pays twice less often, and loses ticks instead.";
+pub const CAPTION: &str = "Unlike in its scene, the row lock here ends after 30 idle minutes. In a failover, the \
     store’s standby takes over without knowing about A’s lock. Dashed outcomes have a caveat.";
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
@@ -96,18 +106,21 @@ pub const LOCKS: [LockTradeoffs; 6] = [
     },
 ];
 
-pub const NOTES: [TradeoffNote; 3] = [
+pub const NOTES: [TradeoffNote; 4] = [
     TradeoffNote {
         question: "Must every tick be paid?",
-        answer: "Take the database lease with Retry. It loses no tick and survives a restart, and the finale makes the \
-                 bank ignore its repeats.",
+        answer: "Take the database lease with Retry, and a key that makes the bank ignore its repeats.",
     },
     TradeoffNote {
-        question: "Is a duplicate worse than a miss, and the bank can’t help?",
-        answer: "Take the claim, which pays twice only in a failover. You get its code after the finale.",
+        question: "No key, as with mails, and a duplicate is worse than a miss?",
+        answer: "Take the claim, which pays twice only in a failover.",
     },
     TradeoffNote {
         question: "Can your job tolerate a rare miss or repeat?",
-        answer: "Take the database lease without Retry. That is plain ShedLock, and the least work.",
+        answer: "Take the database lease without Retry. That is plain ShedLock.",
+    },
+    TradeoffNote {
+        question: "Does it work through rows, such as invoices or an outbox?",
+        answer: "Don’t lock the job. Claim each row.",
     },
 ];

@@ -1,6 +1,7 @@
 //! The server side of the finale: each learner's goal and switches, and the proof that they have fixed the job. The
 //! runs belong to the server (`nights`).
 
+mod new_job;
 mod nights;
 
 use app::lesson::finale::compose::{self, FinaleProgress, NightRuns};

@@ -11,6 +11,7 @@ use domain::incident::Incident;
 use domain::matrix::Coverage;
 use engine::run::export::judged;
 use engine::run::runner::script_hash;
+use film::Tally;
 use testers::matrix::trial::MatrixTrial;
 use tokio_util::sync::CancellationToken;
 
@@ -131,5 +132,6 @@ fn trial((switches, night): NightKey) -> Option<MatrixTrial> {
 }
 
 fn measured_status(run: String, events: &[Arc<Event>]) -> Option<NightStatus> {
-    Some(NightStatus::Measured { run, last_event: events.last()?.seq, summary: judged(events).summary()? })
+    let tally = Tally::of(events.iter().map(Arc::as_ref));
+    Some(NightStatus::Measured { run, last_event: events.last()?.seq, summary: judged(events).summary()?, tally })
 }

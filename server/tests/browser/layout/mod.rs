@@ -245,9 +245,11 @@ impl LayoutCheck {
                         self.learner.press("Skip this question").await;
                     }
                 }
+                Some(Activity::AppTests(_)) => self.guesses(&name, scene).await,
                 Some(Activity::Tradeoffs(_)) => {
+                    self.guesses(&name, scene).await;
                     self.click(".to-switch input").await;
-                    self.look(&format!("{name}-on")).await;
+                    self.look(&format!("{name}-off")).await;
                 }
                 Some(_) => {
                     self.open_hints().await;
@@ -267,14 +269,22 @@ impl LayoutCheck {
         if scene.key_question.is_some() || scene.strike_label.is_some() {
             self.learner.skip_to("stop").await;
             self.look(&format!("{name}-stop")).await;
-            if let Some(question) = &scene.key_question {
+            if let Some(question) = scene.key_question.as_ref().filter(|_| scene.decision().is_none()) {
                 self.wrong_answers(name, question).await;
             }
-            self.click(".dock :is([name=skip], [name=go_on])").await;
+            self.click(".dock :is([name=skip], button[name=go_on], [name=go_on] + .opts .opt)").await;
         }
         self.ending(name).await;
         if !scene.is_extra {
             self.each_caption(name).await;
+        }
+    }
+
+    async fn guesses(&mut self, name: &str, scene: &SceneData) {
+        for guess in &scene.guesses {
+            let wrong = guess.choices.iter().find(|choice| !choice.right).unwrap();
+            self.click(&format!("form:has([value={}]) .opt[value={}]", guess.id, wrong.value)).await;
+            self.look(&format!("{name}-{}", guess.id)).await;
         }
     }
 

@@ -7,7 +7,7 @@ pub mod puzzles;
 mod scenes;
 
 use app::lesson::pages::Lesson;
-use app::lesson::scenes::data::Activity;
+use app::lesson::scenes::data::{Activity, SceneData};
 
 use crate::common::served::Served;
 use crate::device::InputDevice;
@@ -65,10 +65,18 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
                 Some(Activity::Puzzle(id)) => {
                     puzzles::play(&learner, id).await;
                     learner.wait_for_text(&format!(".scene-tab[value={}]", scene.id), "Solved").await;
+                    scenes::next_is_at_the_bottom_right(&learner).await;
                 }
                 Some(Activity::Tradeoffs(_)) => {
+                    guess(&learner, scene).await;
                     tradeoffs(&learner).await;
                     learner.inspect("tradeoffs", true).await;
+                }
+                Some(Activity::AppTests(_)) => {
+                    guess(&learner, scene).await;
+                    learner.wait_for_text(".app-tests section:first-child samp", "FAILED").await;
+                    learner.wait_for_text(".app-tests section:last-child samp", "PASSED").await;
+                    learner.inspect("app-tests", true).await;
                 }
                 Some(_) => activity(&learner, step, &scene.id).await,
             }
@@ -76,8 +84,9 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
         let is_done = "#l-steps [aria-current] .sn.done";
         learner.wait_for(is_done).await;
         if let Some(exercise) = Lesson::step(step).unwrap().page.exercises.first() {
-            if step == 8 {
-                learner.to_scene("t").await;
+            let last = Lesson::step(step).unwrap().page.scenes.iter().rfind(|scene| scene.table().is_some());
+            if let Some(last) = last {
+                learner.to_scene(&last.id).await;
             }
             learner.wait_for(&format!(":is(.dock, .puzzle) a[href='{}']", exercise.path)).await;
         }
@@ -87,10 +96,25 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
     learner.close().await;
 }
 
+/// Each guess shows its own cell, and only the last shows the rest.
+async fn guess(learner: &Learner, scene: &SceneData) {
+    const SHOWN: &str = "[...document.querySelectorAll('.guessed .oc')]
+        .filter(chip => chip.checkVisibility({ visibilityProperty: true })).length";
+    for (index, guess) in scene.guesses.iter().enumerate() {
+        learner.wait_for(&format!(".dock [name=predict][value={}]", guess.id)).await;
+        learner.until("only the guessed cells", &format!("return {SHOWN} === {index}")).await;
+        learner.inspect(&guess.id, index == 0).await;
+        learner.submit("choice", &guess.choices[1].value).await;
+    }
+    learner.wait_for_phase("keep").await;
+    learner.until("the whole table", &format!("return {SHOWN} > 20")).await;
+    scenes::next_is_at_the_bottom_right(learner).await;
+}
+
 async fn tradeoffs(learner: &Learner) {
     let shown = "return [...document.querySelectorAll('.tradeoffs a[href$=\"pg-lease/crash-before-paying\"]')]
         .filter(link => link.checkVisibility()).map(link => link.textContent).join()";
-    for outcome in ["Never paid", "Paid late"] {
+    for outcome in ["Paid late", "Never paid"] {
         assert_eq!(learner.script(shown).await, outcome);
         match learner.device {
             InputDevice::Mouse => learner.press_selector(".to-switch label").await,

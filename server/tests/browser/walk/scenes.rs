@@ -16,7 +16,7 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 /// What the last picture of a scene must show, and where.
 const EVIDENCE: [(&str, &str, &str); 20] = [
     ("2-way", ".way-part.audit.here", "02:00 EXECUTED"),
-    ("4-flow", ".flow-commands", "expires_at"),
+    ("4-flow", ".flow-commands", "NX"),
     ("4-flow", ".flow-commands li:last-child", "'executed'"),
     ("5-crash", ".st-line.added", "retryUntilDone"),
     ("5-lease", ".tl-row:last-child", "B waited 8 min"),
@@ -61,6 +61,8 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         learner.inspect(&name("stop"), true).await;
         learner.press(strike).await;
         learner.wait_for(".scene-layout:not([data-moment=stop])").await;
+    } else if scene.decision().is_some() {
+        decide(learner, &name).await;
     } else if let Some(key) = &scene.key_question {
         learner.until("the picture is paused", PAUSE).await;
         learner.press_selector(".st-next").await;
@@ -72,6 +74,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         PictureKind::Fleet => fleet(learner).await,
         PictureKind::Flow | PictureKind::Crash => with_switch(learner, scene).await,
         PictureKind::Lease => lease(learner).await,
+        PictureKind::Overview => one_machine(learner, scene).await,
         _ => {}
     }
     for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == format!("{step}-{}", scene.id)) {
@@ -79,7 +82,35 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     }
     let is_visible = "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
     learner.until("the next button is on the screen", is_visible).await;
+    next_is_at_the_bottom_right(learner).await;
     learner.inspect(&name("keep"), with_axe).await;
+}
+
+pub async fn next_is_at_the_bottom_right(learner: &Learner) {
+    let script = "const next = document.querySelector('.btn-next');
+        const [button, panel] = [next, next.closest('.panel')].map(part => part.getBoundingClientRect());
+        return panel.right - button.right < 24 && panel.bottom - button.bottom < 16";
+    learner.until("Next is at the bottom right", script).await;
+}
+
+/// A stays hidden, and nothing names the lock, until the learner has answered.
+async fn decide(learner: &Learner, name: &impl Fn(&str) -> String) {
+    learner.skip_to("stop").await;
+    learner.wait_for_text(".seat [data-replica=A]", "Alive or dead?").await;
+    learner.wait_for_text(".seat .st-store", "silent for 10 min").await;
+    let text = learner.script("return document.querySelector('.scene-layout > .stage').innerText").await.to_string();
+    assert!(!["Redis", "Postgres", "renew"].iter().any(|word| text.contains(word)), "{text}");
+    learner.inspect(&name("stop"), true).await;
+
+    learner.submit("choice", "no").await;
+    learner.wait_for_text(".seat [data-replica=A]", "Dead").await;
+}
+
+async fn one_machine(learner: &Learner, scene: &SceneData) {
+    learner.submit("watch", &scene.runs[3].script).await;
+    learner.wait_for_text(".of-machine .fleet-title", "Optimistic claim").await;
+    learner.press("Back to all runs").await;
+    learner.skip_to("keep").await;
 }
 
 /// Answers the scene's main question wrongly, reloads the page, and then answers it correctly.
@@ -141,26 +172,31 @@ async fn with_switch(learner: &Learner, scene: &SceneData) {
     run_to_the_end(learner, &scene.runs[1].script).await;
 }
 
-/// Both nights have run with the slider's first lease, of eight minutes.
+/// Both nights have run with the slider's first lease, of twenty minutes.
 async fn lease(learner: &Learner) {
     const LEFT: char = '\u{e012}';
     const RIGHT: char = '\u{e014}';
-    let slide = async |key| {
+    let slide = async |key, count| {
         match learner.device {
             InputDevice::Keyboard => learner.tab_to(&by(".lease-slider input")).await,
             InputDevice::Mouse => _ = learner.script(&format!("{}.focus()", by(".lease-slider input"))).await,
         }
-        for _ in 0..3 {
+        for _ in 0..count {
             learner.key(key).await;
         }
     };
-    learner.wait_for_text(".lease:not(:has([role=switch])) .lede", "too short").await;
-    slide(RIGHT).await;
-    run_to_the_end(learner, "lease-slow-16").await;
-    learner.wait_for_text(".lease tbody", "B waited 16 min").await;
+    learner.wait_for_text(".lease:not(:has([role=switch])) .lede", "too long").await;
+    learner.wait_for_text(".lease tbody", "B waited 20 min").await;
+    learner.wait_for_text(".nights-goals", "Expired while A’s task is still Running").await;
+    slide(LEFT, 5).await;
+    run_to_the_end(learner, "lease-slow-5").await;
+    learner.wait_for_text(".nights-goals", "Safety").await;
     learner.press("Renew the lease").await;
     learner.wait_for_text(".st-line.added", "renewInBackground").await;
-    slide(LEFT).await;
+    match learner.device {
+        InputDevice::Keyboard => slide(RIGHT, 1).await,
+        InputDevice::Mouse => learner.press_selector(".lease thead th:nth-child(4)").await,
+    }
     run_to_the_end(learner, "lease-slow-8-renewed").await;
 }
 

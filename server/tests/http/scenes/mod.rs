@@ -133,6 +133,12 @@ fn play_with_and_without_switch(learner: &Learner, step: u8, scene: &SceneData) 
             assert!(track.audit_statements["B"].contains("'skipped'"), "{:?}", track.audit_statements);
         }
     }
+
+    // A finished scene opens at its result, also after another one has run.
+    let other = Lesson::step(step).unwrap().page.scenes.iter().rfind(|other| !other.runs.is_empty()).unwrap();
+    press(learner, step, &[("open", &other.runs[0].script)]);
+    press(learner, step, &[("scene", &scene.id)]);
+    assert_eq!(learned(learner, step).run.map(|run| run.script).as_ref(), Some(&scene.runs[1].script));
 }
 
 fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
@@ -174,8 +180,8 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
         for (track, run) in animation.tracks.iter().zip(run.unwrap().runs) {
             frames::compare(&learner, &run, track, &format!("{step}/{} under {}", scene.id, track.config.strategy));
         }
-        let sync_points = Lesson::step(step).unwrap().sync_points.get(&scene.id).filter(|_| !is_extra);
-        if let Some(sync_points) = sync_points {
+        let sync_points = Lesson::step(step).unwrap().sync_points_after(scene, None);
+        if !is_extra && !sync_points.is_empty() {
             assert_eq!(
                 animation.steps.len(),
                 sync_points.len(),
@@ -186,6 +192,9 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
         }
         if scene.picture == PictureKind::TimelinesWithStores {
             check_restart(&animation);
+        }
+        if scene.picture == PictureKind::Partition {
+            partition::decide(&learner, step, scene);
         }
         check_matrix(&learner, step, scene);
     }

@@ -7,6 +7,8 @@ use crate::lesson::scenes::data::{Choice, Hints, RadioGroup};
 use crate::lesson::scenes::state::SceneState;
 
 pub(super) const MAIN_BUTTON: &str = "btn btn-main";
+/// The button that leads on. It always stands at the bottom right.
+pub(super) const NEXT_BUTTON: &str = "btn btn-main btn-next";
 pub(super) const QUIET_BUTTON: &str = "btn btn-quiet";
 
 /// Wraps a row of buttons in a form that posts to the lesson step's URL.

@@ -5,7 +5,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, body, button, heading, intro, reveal, submit};
-use super::{activity, fleet, lease, one_switch, questions, result, scene_state, switches, test_form};
+use super::{activity, fleet, guesses, lease, one_switch, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::press_by_digit;
 use crate::stage::player::PlayMode;
@@ -67,6 +67,10 @@ fn content(state: SceneState, phase: ScenePhase) -> AnyView {
             _ => {}
         }
     }
+    if phase == ScenePhase::Activity && state.scene(|scene| scene.table().is_some()) {
+        return (guesses::intro(state), guesses::dock(state)).into_any();
+    }
+
     let has_intro = matches!(phase, ScenePhase::Predict | ScenePhase::Watch | ScenePhase::Activity);
     let content = match phase {
         ScenePhase::Predict if state.scene(|scene| scene.picture == PictureKind::Test) => test_form::dock(),
@@ -78,7 +82,7 @@ fn content(state: SceneState, phase: ScenePhase) -> AnyView {
         ScenePhase::Retry => result::retry(state),
         ScenePhase::Activity => activity::activity(state),
     };
-    (content, has_intro.then(|| intro(state))).into_any()
+    (has_intro.then(|| intro(state)), content).into_any()
 }
 
 fn watch_content(state: SceneState) -> AnyView {
@@ -93,7 +97,7 @@ fn watch_content(state: SceneState) -> AnyView {
     let title =
         single_run_label.or(question).unwrap_or_else(|| match state.player.animation.read_untracked().tracks.len() {
             _ if picture == PictureKind::SchedulerMap => "Follow each replica’s tick through the diagram.".to_owned(),
-            _ if picture == PictureKind::Turns => "The runs take turns, each in its own state machine.".to_owned(),
+            _ if picture == PictureKind::Partition => "Follow the night from the store’s seat.".to_owned(),
             ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
             _ => "The runs move together, so you can compare them at each change.".to_owned(),
         });

@@ -44,15 +44,13 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     let story = story(state, ended_run, is_complete && shown_index != Some(CONTROL_RUN));
     let buttons = match phase {
         ScenePhase::Watch => dock::playing(state, None),
-        _ if is_complete => {
-            (actions(state, result::continue_buttons(state)), form(state, shown_index, "btn")).into_any()
-        }
+        _ if is_complete => form(state, shown_index, "btn", result::continue_buttons(state)),
         _ => {
             let goal = view! { <ul class="nights-goals">{goal("Run each setting to fill the table", false)}</ul> };
-            (goal, form(state, shown_index, MAIN_BUTTON)).into_any()
+            (goal, form(state, shown_index, MAIN_BUTTON, Vec::new())).into_any()
         }
     };
-    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, shown_index)}</div> }
+    view! { <div class="nights">{story}{table(state, shown_index)}<div class="nights-play">{buttons}</div></div> }
         .into_any()
 }
 
@@ -61,7 +59,7 @@ fn run_at(state: SceneState, index: usize) -> SceneRunData {
 }
 
 /// The switches begin as in the run that is shown.
-fn form(state: SceneState, shown_index: Option<usize>, class: &'static str) -> AnyView {
+fn form(state: SceneState, shown_index: Option<usize>, class: &'static str, mut last_row: Vec<AnyView>) -> AnyView {
     let row = ROWS.into_iter().find(|row| Some(row.run) == shown_index);
     let has_lock = RwSignal::new(row.is_none_or(|row| row.has_lock));
     let has_key = RwSignal::new(row.is_some_and(|row| row.has_key));
@@ -70,13 +68,14 @@ fn form(state: SceneState, shown_index: Option<usize>, class: &'static str) -> A
         Some(run_at(state, row.run).script)
     };
     preview_selected_run(state, script);
+    last_row.push(submit(QUIET_BUTTON, "open", &run_at(state, CONTROL_RUN).script, "What if nobody is late?"));
     view! {
         <form class="acts with-scripts" method="post" action=state.address()>
             {switch("Lock", has_lock)}
             {switch("Idempotency key", has_key)}
             <button class=class name="open" value=script><Icon name="play" />"Run the night"</button>
         </form>
-        {actions(state, vec![submit(QUIET_BUTTON, "open", &run_at(state, CONTROL_RUN).script, "What if nobody is late?")])}
+        {actions(state, last_row)}
     }
     .into_any()
 }

@@ -18,8 +18,9 @@ use crate::ui::{memo, reactive, rebuilt};
 const NIGHTS: [&str; 2] = ["Slow job", "Crash"];
 const SLOW_JOB_NIGHT: usize = 0;
 const CRASH_NIGHT: usize = 1;
-/// The slider's first position: the lease that is nearest to the ten minutes of the scenes before.
-const DEFAULT_LEASE_INDEX: usize = 2;
+/// The slider's first position: a lease that outlasts the slow job, so that the first goal takes a decision.
+const DEFAULT_LEASE_INDEX: usize = 6;
+const STATE_GOAL: &str = "Make the lock Expired while A’s task is still Running";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct LeaseSetting {
@@ -74,23 +75,28 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
             Some(LeaseSetting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW_JOB_NIGHT).script)
         });
         view! {
-            {is_complete.then(|| actions(state, result::continue_buttons(state)))}
             <form class="acts with-scripts" method="post" action=state.address()>
                 {renewal_switch.as_ref().map(|renewal_switch| switch(&renewal_switch.label, is_renewed))}
                 <button class=if is_complete { "btn" } else { MAIN_BUTTON } name="open" value=script><Icon name="play" />"Run both nights"</button>
             </form>
             {form_without_scripts(state, renewal_switch.is_some())}
+            {is_complete.then(|| actions(state, result::continue_buttons(state)))}
         }
         .into_any()
     };
-    let takeover_goal = format!("Take over within {TAKEOVER_MINUTES} min after the crash");
-    let goals =
-        view! { <ul class="nights-goals">{goal("Pay the slow job once", false)}{goal(&takeover_goal, false)}</ul> };
+    let goals = match has_seen_failure(SLOW_JOB_NIGHT) {
+        false => vec![goal(STATE_GOAL, false)],
+        true => vec![
+            goal("Safety: pay the slow job once", false),
+            goal(&format!("Liveness: take over within {TAKEOVER_MINUTES} min"), false),
+        ],
+    };
+    let choose = (phase != ScenePhase::Watch).then_some(lease);
     view! {
         <div class="nights lease">
-            <div class="nights-play">{slider(lease, phase)}{reactive(move || table(state, chosen()))}</div>
             {story}
-            <div class="nights-play">{(!is_complete).then_some(goals)}{buttons}</div>
+            <div class="nights-play">{slider(lease, phase)}{reactive(move || table(state, chosen(), choose))}</div>
+            <div class="nights-play">{(!is_complete).then(|| view! { <ul class="nights-goals">{goals}</ul> })}{buttons}</div>
         </div>
     }
     .into_any()
@@ -116,12 +122,12 @@ fn story(
             "Renewal saves the slow job, but after a crash B still waits a whole lease. The lease can be shorter now.",
         ),
         (.., Some(renewal_switch)) => lede(renewal_switch.html.clone()),
-        (Some(true), ..) => {
-            advice("That lease was too short for the slow job, so the retry paid it twice. Try a longer one.")
-        }
-        (_, Some(true), _) => {
-            advice("That lease covers the slow job, but B had to wait too long after the crash. Try a shorter one.")
-        }
+        (Some(true), ..) => advice(
+            "You did it: Expired and Running at once. So B got in, and the tick was paid twice. That breaks safety. Now try a longer lease.",
+        ),
+        (_, Some(true), _) => advice(
+            "That lease covers the slow job, but B had to wait too long after the crash. That costs liveness. Try a shorter one.",
+        ),
         _ => intro(state),
     };
     rebuilt(move || state.player.last() > 0, draw)
@@ -137,6 +143,7 @@ fn slider(lease: RwSignal<usize>, phase: ScenePhase) -> AnyView {
                 min="0"
                 max=LEASE_MINUTES.len() - 1
                 value=lease.get_untracked()
+                prop:value=move || lease.get().to_string()
                 aria-valuetext=move || format!("{} minutes", LEASE_MINUTES[lease.get()])
                 disabled=phase == ScenePhase::Watch
                 on:input=slide
@@ -146,11 +153,13 @@ fn slider(lease: RwSignal<usize>, phase: ScenePhase) -> AnyView {
     .into_any()
 }
 
-/// The results of the fixed leases, or of the renewed ones.
-fn table(state: SceneState, chosen: LeaseSetting) -> AnyView {
+/// The results of the fixed leases, or of the renewed ones. A click on a number moves the `slider` there, unless a run
+/// is playing.
+fn table(state: SceneState, chosen: LeaseSetting, slider: Option<RwSignal<usize>>) -> AnyView {
     let settings = move || LeaseSetting::all(chosen.is_renewed);
     let head = |setting: LeaseSetting| {
-        view! { <th scope="col" aria-current=(setting == chosen).then_some("true")>{LEASE_MINUTES[setting.lease]}</th> }
+        let choose = move |_| slider.iter().for_each(|slider| slider.set(setting.lease));
+        view! { <th scope="col" aria-current=(setting == chosen).then_some("true") on:click=choose>{LEASE_MINUTES[setting.lease]}</th> }
     };
     let cell = move |setting: LeaseSetting, night| {
         let script = setting.run(state, night).script;

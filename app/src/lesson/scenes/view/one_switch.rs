@@ -35,11 +35,11 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     let buttons = match phase {
         ScenePhase::Watch => dock::playing(state, None),
         _ if is_complete => {
-            (actions(state, result::continue_buttons(state)), form(state, &scene_switch, is_on, true)).into_any()
+            (form(state, &scene_switch, is_on, true), actions(state, result::continue_buttons(state))).into_any()
         }
         _ => form(state, &scene_switch, is_on, false),
     };
-    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, &runs, shown_index)}</div> }
+    view! { <div class="nights">{story}{table(state, &runs, shown_index)}<div class="nights-play">{buttons}</div></div> }
         .into_any()
 }
 

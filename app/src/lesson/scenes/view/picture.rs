@@ -2,15 +2,14 @@
 //!
 //! A *track* is the animation of one run. A scene that compares runs has one track for each.
 
-use film::{PictureKind, SceneResult, StageElement};
+use film::{FrameChange, PictureKind, SceneResult, StageElement};
 use leptos::prelude::*;
 
-use super::{command_orders, costs, editor, scheduler_map, test_code, test_form};
+use super::{command_orders, costs, editor, guesses, scheduler_map, statement, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, SceneRunData};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::badges::verdict;
 use crate::stage::controls::Controls;
-use crate::stage::run_status::RunStatus;
 use crate::stage::{MachineKind, Stage, StageExtent, StageView, ViewChoice};
 use crate::timeline::comparison::{RunDescription, comparison};
 use crate::timeline::{TimelineControl, below_stage, timelines_for_tracks};
@@ -28,7 +27,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
         match state.scene(|scene| scene.activity.clone()) {
             None if is_building_test => test_form::form(state),
             None | Some(Activity::Puzzle(_)) => stage_panel(state, track_count),
-            Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
+            Some(Activity::Tradeoffs(html) | Activity::AppTests(html)) => guesses::table(state, html),
             Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
             Some(Activity::Matrix) => reactive(move || costs::costs(&state.learner.read().costs)),
             Some(Activity::Quiz(_)) => ().into_any(),
@@ -43,10 +42,16 @@ fn stage_panel(state: SceneState, track_count: usize) -> AnyView {
     });
     let picture = state.scene(|scene| scene.picture);
     let view = ViewChoice::new(player);
-    // The crash is told in the machines, and its retry in the code that gains it.
+    // The crash and the lease are told in the machines, and the retry and the renewal in the code that gains them.
     let first_view = memo(move || {
         let retries = player.animation.read().tracks.iter().any(|track| track.config.rules.retries);
-        (picture == PictureKind::Turns || (picture == PictureKind::Crash && !retries)).then_some(StageView::Machine)
+        let shows_machines = match picture {
+            PictureKind::Overview => true,
+            PictureKind::Crash => !retries,
+            PictureKind::Lease => track_count > 1,
+            _ => false,
+        };
+        shows_machines.then_some(StageView::Machine)
     });
     view.chosen.set(first_view.get_untracked());
     Effect::watch(move || first_view.get(), move |first, _, _| view.chosen.set(*first), false);
@@ -54,18 +59,28 @@ fn stage_panel(state: SceneState, track_count: usize) -> AnyView {
     let strategy_count = player
         .animation
         .with_untracked(|animation| animation.tracks.chunk_by(|a, b| a.config.strategy == b.config.strategy).count());
-    if !matches!(picture, PictureKind::Fleet | PictureKind::Turns) && strategy_count <= 1 {
+    if picture != PictureKind::Overview && strategy_count <= 1 {
         view.kind.set(MachineKind::Task);
     }
+    let turn = memo(move || player.animation.read().steps.get(player.at.get())?.turn);
     let body = match picture {
         PictureKind::SchedulerMap => scheduler_map::tick_path(state),
-        PictureKind::Flow => view! { <Stage player view extent=StageExtent::Flow /> }.into_any(),
+        PictureKind::Flow => {
+            view! { {statement::view(state)}<Stage player view extent=StageExtent::Flow /> }.into_any()
+        }
         _ if track_count <= 1 => {
             let timeline =
                 below_stage(timelines_for_tracks(player), Signal::default(), TimelineControl::of_tracks(player, true));
             view! { <Stage player view highlighted=highlighted />{timeline} }.into_any()
         }
         PictureKind::LockPlacements => scheduler_map::lock_positions(state, view, highlighted),
+        PictureKind::Partition => rebuilt(
+            move || turn.get(),
+            move |turn| match turn {
+                Some(track) => view! { <Stage player track view extent=StageExtent::StoreSeat /> }.into_any(),
+                None => timelines(state, view, Signal::default(), 0, Signal::default()),
+            },
+        ),
         PictureKind::CommandLists => command_orders::view(state),
         _ => {
             let has_test = !state.learner.read_untracked().statements.is_empty();
@@ -76,10 +91,15 @@ fn stage_panel(state: SceneState, track_count: usize) -> AnyView {
         }
     };
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
-    let run =
-        Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
+    let track = Signal::derive(move || {
+        state.track_on_stage.get().or(turn.get()).filter(|track| *track < track_count).unwrap_or(0)
+    });
+    let run = Signal::derive(move || {
+        let learner = state.learner.read();
+        learner.run.as_ref().filter(|run| run.status.has_begun())?.runs.get(track.get()).cloned()
+    });
     let view = (!matches!(picture, PictureKind::SchedulerMap | PictureKind::Flow)).then_some(view);
-    view! { <section class="panel stage" aria-label="The run">{body}<Controls player is_complete run view /></section> }
+    view! { <section class="panel stage" aria-label="The run">{body}<Controls player is_complete run track view /></section> }
         .into_any()
 }
 
@@ -93,12 +113,18 @@ pub(super) fn timelines(
 ) -> AnyView {
     let player = state.player;
     let (picture, is_strike) = state.scene(|scene| (scene.picture, scene.strike_label.is_some()));
-    // A sync point of one run puts it on the stage. A lease is about lengths of time, so its timelines stay.
+    // A sync point of one run puts it on the stage. A lease is about lengths of time, so its timelines stay, except at
+    // the moment at which it runs out under the slow job.
     let active_track = memo(move || {
-        player.animation.read().steps.get(player.at.get())?.turn.filter(|_| picture != PictureKind::Lease)
+        let has_run_out =
+            |track: &usize| player.frame(*track).is_some_and(|frame| frame.change == FrameChange::Expired);
+        let turn = player.animation.read().steps.get(player.at.get())?.turn;
+        turn.filter(|track| picture != PictureKind::Lease || has_run_out(track))
     });
     let expanded_track = RwSignal::new(active_track.get_untracked());
     Effect::watch(move || active_track.get(), move |active_track, _, _| expanded_track.set(*active_track), false);
+    Effect::new(move |_| state.track_on_stage.set(expanded_track.get()));
+    on_cleanup(move || _ = state.track_on_stage.try_set(None));
     let run = |(track, run): (usize, SceneRunData)| {
         let result = result(state, track);
         // A strike hits all runs.
@@ -111,13 +137,19 @@ pub(super) fn timelines(
             PictureKind::TimelinesWithStores | PictureKind::Votes => {
                 (Some(verdict), rebuilt(move || expanded_track.read().is_none(), store))
             }
+            PictureKind::Overview => {
+                let run = run.clone();
+                let play = move || result.read().is_some().then(|| watch_alone(state, &run, "Play its machine"));
+                (None, (verdict, reactive(play)).into_any())
+            }
             _ => (None, verdict),
         };
         let title = run.label.clone();
         let why = move || {
             result.read().as_ref()?;
+            let button = (picture != PictureKind::Overview).then(|| enlarge(state, &run));
             Some(
-                view! { <p class="tl-why" inner_html=run.after.clone()></p><div class="without-scripts">{enlarge(state, &run)}</div> },
+                view! { <p class="tl-why" inner_html=run.after.clone()></p><div class="without-scripts">{button}</div> },
             )
         };
         let class = move || match look.get() {
@@ -157,9 +189,13 @@ pub(super) fn result(state: SceneState, track: usize) -> Memo<Option<SceneResult
 
 /// A button that plays one of several runs by itself, on the large stage.
 pub(super) fn enlarge(state: SceneState, run: &SceneRunData) -> AnyView {
+    watch_alone(state, run, "Watch alone")
+}
+
+fn watch_alone(state: SceneState, run: &SceneRunData, label: &'static str) -> AnyView {
     view! {
         <form class="enlarge" method="post" action=state.address()>
-            <button class="link" name="watch" value=run.script.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>
+            <button class="link" name="watch" value=run.script.clone()>{label}<span class="sr">{format!(": {}", run.label)}</span></button>
         </form>
     }
     .into_any()

@@ -16,11 +16,24 @@ pub(super) fn predict(state: SceneState) -> AnyView {
     let earlier_runs =
         earlier_runs.map(|run| submit(QUIET_BUTTON, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
     let buttons = |start| actions(state, [start].into_iter().chain(earlier_runs).collect());
-    let Some(Question { id, html, choices, .. }) = open_prediction(state) else {
+    let Some(question) = open_prediction(state) else {
+        let title = if scene.opens.is_some() { "First, watch it work." } else { "Run it when you’re ready." };
         let content = buttons(submit(MAIN_BUTTON, "open", &script, "Run it"));
-        return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
+        return (heading("Before it runs", title), body(content)).into_any();
     };
-    let options = (1..).zip(choices).map(|(number, Choice { value, html, note, .. }): (usize, _)| {
+    let content = view! {
+        {choices(state, &question, Some(("open", script.clone())))}
+        <div class="dock-foot">
+            <p class="dock-text">"Your guess starts the run."</p>
+            {buttons(submit(QUIET_BUTTON, "open", &script, "Just run it"))}
+        </div>
+    };
+    (heading("Before it runs", &question.html), body(content)).into_any()
+}
+
+/// The answers to a question that is not judged at once. `action` is a field that is sent with the answer.
+pub(super) fn choices(state: SceneState, question: &Question, action: Option<(&'static str, String)>) -> AnyView {
+    let options = (1..).zip(question.choices.clone()).map(|(number, Choice { value, html, note, .. }): (usize, _)| {
         view! {
             <button class="opt" name="choice" value=value>
                 <kbd aria-hidden="true">{number}</kbd>
@@ -29,18 +42,14 @@ pub(super) fn predict(state: SceneState) -> AnyView {
         }
         .into_any()
     });
-    let content = view! {
+    view! {
         <form method="post" action=state.address() aria-labelledby="dock-h">
-            <input type="hidden" name="predict" value=id />
-            <input type="hidden" name="open" value=script.clone() />
+            <input type="hidden" name="predict" value=question.id.clone() />
+            {action.map(|(name, value)| view! { <input type="hidden" name=name value=value /> })}
             <div class="opts">{options.collect_view()}</div>
         </form>
-        <div class="dock-foot">
-            <p class="dock-text">"Your guess starts the run."</p>
-            {buttons(submit(QUIET_BUTTON, "open", &script, "Just run it"))}
-        </div>
-    };
-    (heading("Before it runs", &html), body(content)).into_any()
+    }
+    .into_any()
 }
 
 /// The scene's prediction, unless it is too late for that.
@@ -63,7 +72,7 @@ pub(super) fn quoted<'a>(choices: impl Iterator<Item = &'a Choice>, conjunction:
     choices.map(|choice| format!("“{}”", choice.html)).collect::<Vec<_>>().join(&format!(" {conjunction} "))
 }
 
-/// Renders the dock of a stopped scene: either the button that injects the fault, or the key question.
+/// Renders the dock of a stopped scene: the button that injects the fault, the decision, or the key question.
 pub(super) fn stop(state: SceneState) -> AnyView {
     if let Some(strike_label) = state.scene(|scene| scene.strike_label.clone()) {
         let button = submit(MAIN_BUTTON, "go_on", &state.run_id().unwrap_or_default(), &strike_label);
@@ -72,6 +81,10 @@ pub(super) fn stop(state: SceneState) -> AnyView {
             body(actions(state, vec![button])),
         )
             .into_any();
+    }
+    if let Some(decision) = state.scene(|scene| scene.decision().cloned()) {
+        let form = choices(state, &decision, state.run_id().map(|run| ("go_on", run)));
+        return (heading("You decide", &decision.html), body(form)).into_any();
     }
     let key_question = state.scene(|scene| scene.key_question.clone()).unwrap_or_default();
     let (run, hint_html) = (state.run_id().unwrap_or_default(), key_question.hint.clone());

@@ -3,8 +3,8 @@
 use film::PictureKind;
 use leptos::prelude::*;
 
-use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, body, button, heading, open_hints, submit};
-use super::{activity, explanation, questions};
+use super::controls::{MAIN_BUTTON, NEXT_BUTTON, QUIET_BUTTON, actions, body, button, heading, open_hints, submit};
+use super::{activity, explanation, guesses, questions};
 use crate::lesson::scenes::data::{Activity, LearnerState, RelatedExercise, SceneData, StrategyIntro};
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::player::PlayMode;
@@ -16,7 +16,9 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
     let text = |html: &str| view! { <div class="dock-text" inner_html=html.to_owned()></div> }.into_any();
     let Some(run) = &learner.run else {
         let (head, score) = match &scene.activity {
-            Some(Activity::Tradeoffs(_)) => (heading("What to take away", &scene.headline), None),
+            Some(Activity::Tradeoffs(_) | Activity::AppTests(_)) => {
+                (head_with_reply("What to take away", &scene.headline, guesses::reply(state)), None)
+            }
             Some(Activity::Quiz(questions)) => {
                 (heading("Done", &scene.title), Some(activity::score(&learner, questions)))
             }
@@ -43,15 +45,20 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
         Some(test) => {
             buttons.extend([submit("btn", "save", &test.script, "Save as file"), change_test_button(QUIET_BUTTON)])
         }
+        None if scene.decision().is_some() => buttons.push(submit(QUIET_BUTTON, "open", &run.script, "Decide again")),
         None => buttons.push(submit(QUIET_BUTTON, "open", &run.script, "Run again")),
     }
-    let head = view! {
-        <div class="dock-side">
-            {heading(&questions::with_guess(state, "What happened"), &scene.headline)}
-            {correction(&scene, &learner).map(|html| view! { <p class="correction" inner_html=html></p> })}
-        </div>
-    };
+    let reply = correction(&scene, &learner).or_else(|| Some(scene.decision()?.after.clone()));
+    let head = head_with_reply(&questions::with_guess(state, "What happened"), &scene.headline, reply);
     (head, body((strategy_intro(state), text(&scene.after), actions(state, buttons)))).into_any()
+}
+
+/// `reply` answers the learner's guess, as HTML.
+fn head_with_reply(label: &str, title: &str, reply: Option<String>) -> AnyView {
+    view! {
+        <div class="dock-side">{heading(label, title)}{reply.map(|html| view! { <p class="correction" inner_html=html></p> })}</div>
+    }
+    .into_any()
 }
 
 pub(super) fn retry(state: SceneState) -> AnyView {
@@ -102,7 +109,7 @@ fn next_buttons(state: SceneState) -> Vec<AnyView> {
 /// The button to continue. After the step's last scene, also a link to its first exercise.
 pub(super) fn continue_buttons(state: SceneState) -> Vec<AnyView> {
     if let Some(next) = state.shortcut() {
-        return vec![view! { <a class=MAIN_BUTTON href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
+        return vec![view! { <a class=NEXT_BUTTON href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
     }
     let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());
     let exercise = exercise.map(|RelatedExercise { path, title, minutes }| {
@@ -114,11 +121,14 @@ pub(super) fn continue_buttons(state: SceneState) -> Vec<AnyView> {
 /// Leads to the next open scene, or else to the next step or the finale.
 fn next_button(state: SceneState) -> AnyView {
     if let Some(scene) = next_scene(state) {
-        return submit(MAIN_BUTTON, "scene", &scene.id, &format!("Next: {}", scene.title));
+        let is_on_same_tab = state.scene(|selected| selected.opens.as_ref() == Some(&scene.id));
+        let title = state.page(|page| page.tab_title(&scene).to_owned());
+        let label = if is_on_same_tab { "Now it’s your turn".to_owned() } else { format!("Next: {title}") };
+        return submit(NEXT_BUTTON, "scene", &scene.id, &label);
     }
     let number = state.page(|page| page.step);
     let step = state.learner.read().steps.iter().find(|step| step.number > number).cloned();
-    step.map(|step| view! { <a class=MAIN_BUTTON href=step.path()>{format!("Next: {}", step.title)}</a> }).into_any()
+    step.map(|step| view! { <a class=NEXT_BUTTON href=step.path()>{format!("Next: {}", step.title)}</a> }).into_any()
 }
 
 /// The first other scene that the step still needs, counted from the selected one.

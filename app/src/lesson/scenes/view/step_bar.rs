@@ -20,8 +20,11 @@ impl StepProgress {
     }
 }
 
+/// Where the learner is on the short route, and the address and the title of each of its stops.
+pub(crate) type Route<'a> = (RouteStop, &'a [(String, String)]);
+
 /// Names the current step, and opens the menu. `current` is `None` on the last page.
-pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Option<RouteStop>) -> AnyView {
+pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Option<Route>) -> AnyView {
     let links = steps.iter().map(|step| {
         let current = (current == Some(step.number)).then_some("step");
         view! { <li><a href=step.path() aria-current=current>{badge(step)}{step.title.clone()}</a></li> }
@@ -30,7 +33,7 @@ pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Optio
     let numbered_step_count = steps.iter().filter(|step| !step.is_finale()).count();
     let route_name = route.is_some().then(|| view! { <span class="step-route">"Short route, "</span> });
     let count = match route {
-        Some(RouteStop { number, count }) => Some(format!("{number} of {count}")),
+        Some((RouteStop { number, count }, _)) => Some(format!("{number} of {count}")),
         None => step.filter(|step| !step.is_finale()).map(|step| format!("{} of {numbered_step_count}", step.number)),
     };
     let pages = PAGES.map(|(path, name)| view! { <a href=path>{name}</a> });
@@ -42,6 +45,7 @@ pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Optio
                 <Icon name="down" small=true />
             </button>
             <div id=MENU_ID class="panel step-menu" popover="auto">
+                {route.map(route_stops)}
                 <ol>
                     {links.collect_view()}
                     <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>{LAST_PAGE_TITLE}</a></li>
@@ -49,6 +53,19 @@ pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Optio
                 <p>{pages}</p>
             </div>
         </nav>
+    }
+    .into_any()
+}
+
+fn route_stops((stop, stops): Route) -> AnyView {
+    let link = |(number, (path, title)): (usize, (String, String))| {
+        let current = (number == stop.number).then_some("location");
+        view! { <li><a href=path aria-current=current><span class="sn">{number}</span>{title}</a></li> }
+    };
+    view! {
+        <h2>"The short route"</h2>
+        <ol>{(1..).zip(stops.iter().cloned()).map(link).collect_view()}</ol>
+        <h2>"Or leave it for the full lesson"</h2>
     }
     .into_any()
 }

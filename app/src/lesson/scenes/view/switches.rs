@@ -45,9 +45,9 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
         (is_complete && phase != ScenePhase::Watch).then(|| actions(state, result::continue_buttons(state)));
     view! {
         <div class="nights">
-            <div class="nights-play">{(!is_complete).then(|| goals(state))}{continue_buttons}{buttons}</div>
             {story}
             {table(state, shown_index)}
+            <div class="nights-play">{(!is_complete).then(|| goals(state))}{buttons}{continue_buttons}</div>
         </div>
     }
     .into_any()

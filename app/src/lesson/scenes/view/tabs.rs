@@ -1,4 +1,5 @@
-//! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end.
+//! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end, and so are
+//! the openers, for a learner who wants to see one again.
 
 use film::SceneResult;
 use leptos::prelude::*;
@@ -18,6 +19,7 @@ pub(super) fn Tabs() -> impl IntoView {
     let state = scene_state();
     let scenes = state.page(|page| page.scenes.clone());
     let (extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
+    let (openers, required): (Vec<_>, Vec<_>) = required.into_iter().partition(|scene| scene.opens.is_some());
     let extra_ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
     let is_in_extra = memo(move || extra_ids.contains(&state.learner.read().scene));
     let selected = memo(move || state.learner.read().scene.clone());
@@ -38,6 +40,7 @@ pub(super) fn Tabs() -> impl IntoView {
             <div id=MENU_ID class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
                 {explanation::opener("scene-tab", "Read the explanation, with its sources")}
                 {reactive(move || is_finished.get().then(|| exercises(state)))}
+                {openers.into_iter().map(|scene| tab(state, scene)).collect_view()}
                 {has_extras.then(|| view! { <p class="muted">"You don’t need these to finish the step."</p> })}
                 {extras.into_iter().map(|scene| tab(state, scene)).collect_view()}
             </div>
@@ -74,13 +77,23 @@ fn close_menu() {
 }
 
 fn tab(state: SceneState, scene: SceneData) -> AnyView {
-    let (id, title) = (scene.id.clone(), scene.title.clone());
+    let title = scene.title.clone();
+    let opener = StoredValue::new(state.page(|page| page.opener_of(&scene.id).cloned()));
     let scene = StoredValue::new(scene);
-    let is_current = memo(move || scene.with_value(|scene| state.learner.read().scene == scene.id));
+    let is_selected = move |scene: &SceneData| state.learner.read().scene == scene.id;
+    let is_current = memo(move || is_selected(&scene.read_value()) || opener.read_value().iter().any(is_selected));
+    // The tab begins with its opener, until the learner has seen that.
+    let part = memo(move || {
+        let unseen_opener = opener.get_value().filter(|opener| !state.learner.read().is_complete(opener));
+        unseen_opener.unwrap_or_else(|| scene.get_value())
+    });
+    let id = move || {
+        let part = part.read();
+        if is_selected(&part) { scene.read_value().id.clone() } else { part.id.clone() }
+    };
     let status = memo(move || {
-        let learner = state.learner.read();
-        let phase = is_current.get().then(|| state.phase());
-        scene.with_value(|scene| status(scene, &learner, phase))
+        let part = part.read();
+        status(&part, &state.learner.read(), is_selected(&part).then(|| state.phase()))
     });
     let status = move || {
         let (icon, text) = status.get();

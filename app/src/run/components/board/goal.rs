@@ -88,12 +88,12 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     };
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar_ref tabindex="-1" aria-label="Your goal">
+            {when(is_unsolved, move || hooks.intro.map(|intro| intro.run(())).into_any())}
             <div class="pz-aim">
                 <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{status_title}</p>
                 {when(move || !puzzle.read().goal.is_empty(), move || view! { <h2>{reactive(move || puzzle.read().goal.clone())}</h2> }.into_any())}
             </div>
             {reactive(move || way_chips(ways.get()))}
-            {when(is_unsolved, move || hooks.intro.map(|intro| intro.run(())).into_any())}
             <div class="pz-moral" role="status">{reactive(conclusion_text)}</div>
             <div class="pz-hints" role="status">{reactive(hint)}</div>
             <div class="pz-acts">

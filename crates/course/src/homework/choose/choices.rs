@@ -37,9 +37,18 @@ impl LockChoice {
 /// Parses the learner's lock configuration for each use case in `STORIES`, in order. Returns the first error if the
 /// file is invalid.
 pub fn read(text: &str) -> Result<Vec<LockChoice>, Mistake> {
+    read_with(text, read_choices)
+}
+
+/// Parses the settings of a single story, without a table around them.
+pub fn read_one(text: &str) -> Result<LockChoice, Mistake> {
+    read_with(text, |root, problems| read_choice(Table::of(root, "the choice", problems)?, problems))
+}
+
+fn read_with<T>(text: &str, read: fn(&Node, &mut Problems) -> Option<T>) -> Result<T, Mistake> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);
-    let choices = if problems.is_empty() { read_choices(&root, &mut problems) } else { None };
+    let choices = if problems.is_empty() { read(&root, &mut problems) } else { None };
     match (choices, problems.in_text(text).into_iter().next()) {
         (Some(choices), None) => Ok(choices),
         (_, Some(problem)) => Err(Mistake::of(problem)),

@@ -8,9 +8,11 @@
 //! | `question` | what the learner is asked before the retry and the key |
 //! | [`listing`] | the job's Java for each setting |
 //! | [`review`] | the score, and what the page says about the measured nights |
+//! | [`new_job`] | the job that follows, for which that solution is wrong |
 
 mod goal;
 pub mod listing;
+pub mod new_job;
 mod question;
 pub mod review;
 mod switches;

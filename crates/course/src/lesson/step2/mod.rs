@@ -44,7 +44,7 @@ const SCENES: &[Scene] = &[
 /// Sums up a run by whether it had an overlap, which is the scene's question. The payments become the note.
 fn summarize_overlap(film: &Film, record: &RunRecord) -> SceneResult {
     let is_harm = film.has_overlap();
-    let words = if is_harm { "ran side by side" } else { "kept apart" };
+    let words = if is_harm { "two writers" } else { "one writer" };
     SceneResult {
         words: words.to_owned(),
         note: scene::payments(film, record).words,

@@ -12,7 +12,7 @@ pub(super) const SCENES: &[Scene] = &[
     Scene::new("key", &["e/key"]),
     Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, StageElement::Node(3)),
     Scene::new("race", &["f/race"]),
-    Scene { picture: PictureKind::Turns, ..Scene::new("calm", &["g/calm"]) },
+    Scene { picture: PictureKind::Overview, ..Scene::new("calm", &["g/calm"]) },
     Scene::new("votes", &["j/done"]),
     Scene::new("four", &["b/four"]),
     Scene::new("pause", &["c/holding", "c/acquiring"]),
