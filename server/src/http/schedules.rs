@@ -6,7 +6,7 @@ use axum::routing::post;
 use axum::{Form, Json, Router};
 use domain::catalog::{Dialect, Imported, Schedule};
 use engine::text;
-use scenario::cron::timetable::{self, Timetable};
+use scenario::cron::timetable::Timetable;
 use scenario::cron::zone::Zone;
 use scenario::cron::{self, InvalidSchedule, crontab};
 use serde::Deserialize;
@@ -38,7 +38,10 @@ impl Preview {
     }
 
     fn start_ms(&self) -> Result<i64, InvalidSchedule> {
-        if self.from.is_empty() { Ok(chrono::Utc::now().timestamp_millis()) } else { timetable::parse_time(&self.from) }
+        if self.from.is_empty() {
+            return Ok(chrono::Utc::now().timestamp_millis());
+        }
+        Timetable::of(&self.schedule())?.preview_start_ms(&self.from)
     }
 }
 

@@ -48,10 +48,9 @@ fn zone_after_an_expression_is_never_dropped() {
     let catalog = "[[schedule]]\nname = 'a'\ncron = '@daily Europe/Zagreb'";
     let folder = folder_with(&[("jobs.toml", catalog), ("crontab", "0 22 * * * Europe/Zagreb backup.sh")]);
     for (args, remedy) in [
-        ("next '0 22 * * * Europe/Zagreb'", "--time-zone"),
+        ("next '0 22 * * * Europe/Zagreb' --dialect kubernetes", "--time-zone"),
         ("next '0 0 22 * * ? Europe/Zagreb' --dialect quartz", "--time-zone"),
         ("add new.toml a --cron '0 0 22 * * * Europe/Zagreb' --dialect spring", "--time-zone"),
-        ("list jobs.toml", "`time_zone`"),
         ("import new.toml crontab", "CRON_TZ"),
     ] {
         let text = aegis(&folder, 2, &format!("schedule {args}"));

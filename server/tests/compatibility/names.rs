@@ -25,7 +25,7 @@ fn public_names_never_change() {
     are(Switch::ALL, "lock at-least retry renew key");
     are(Milestone::ALL, "send work effect leave done");
     are(Store::ALL, "postgres redis other none");
-    are(Dialect::ALL, "default cron spring quartz");
+    are(Dialect::ALL, "default cron spring quartz kubernetes");
     are(
         [RunKind::Lesson, RunKind::Homework, RunKind::Matrix, RunKind::Race, RunKind::Search],
         "lesson homework matrix race search",

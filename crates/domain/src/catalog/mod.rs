@@ -111,10 +111,13 @@ pub enum Dialect {
     Cron,
     Spring,
     Quartz,
+    /// A CronJob.
+    Kubernetes,
 }
 
 impl Dialect {
-    pub const ALL: [Dialect; 4] = [Dialect::Default, Dialect::Cron, Dialect::Spring, Dialect::Quartz];
+    pub const ALL: [Dialect; 5] =
+        [Dialect::Default, Dialect::Cron, Dialect::Spring, Dialect::Quartz, Dialect::Kubernetes];
     pub const JAVA: [Dialect; 2] = [Dialect::Spring, Dialect::Quartz];
 
     /// The dialect's keyword in scenario files.
@@ -127,6 +130,7 @@ impl Dialect {
             Dialect::Default | Dialect::Cron => "cron",
             Dialect::Spring => "Spring",
             Dialect::Quartz => "Quartz",
+            Dialect::Kubernetes => "Kubernetes",
         }
     }
 

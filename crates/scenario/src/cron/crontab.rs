@@ -8,7 +8,7 @@ use domain::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 use super::job_name::{self, SYSTEM_USERS, unquoted};
 use super::line::CrontabLine;
 use super::timetable::Timetable;
-use super::words::{is_field, is_interval_offset, zone_after_fields};
+use super::words::{check_typing, is_field, is_interval_offset, zone_after_fields};
 use super::zone::{self, Zone};
 
 pub const MAX_BYTES: usize = 64 * 1024;
@@ -194,6 +194,8 @@ impl CrontabReader<'_> {
             None => Zone::parse(self.time_zone).map_err(|error| error.to_string())?,
         };
         let zone = zone.to_string();
+        // Cron would take the rest of a list with spaces for the next field.
+        check_typing(&words[..field_count]).map_err(|error| error.to_string())?;
         Timetable::in_dialect(&cron, &zone, Dialect::Cron).map_err(|error| error.to_string())?;
         let command = command.split(|word| word.starts_with('#')).next().unwrap_or_default();
         if command.iter().all(|word| SYSTEM_USERS.contains(word)) {

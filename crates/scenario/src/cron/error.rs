@@ -30,7 +30,7 @@ pub enum InvalidSchedule {
     #[error("this looks like a crontab line with its command; leave the command out and write only `{0}`")]
     HasCommand(String),
     #[error(
-        "`{0}` looks like a time zone, which is not part of the expression; move it to the schedule's time zone \
+        "`{0}` looks like a time zone, which cannot stand here; move it to the schedule's time zone \
          (--time-zone on the command line, `time_zone` in a file)"
     )]
     HasZone(String),
@@ -75,6 +75,7 @@ fn field_count_rule(dialect: Dialect) -> &'static str {
             "a cron expression must have five fields (minute, hour, day, month, weekday), or six with seconds as the \
              first field"
         }
+        Dialect::Kubernetes => "a CronJob's schedule must have five fields (minute, hour, day, month, weekday)",
         Dialect::Spring => "a Spring expression must have six fields (second, minute, hour, day, month, weekday)",
         Dialect::Quartz => {
             "a Quartz expression must have six fields (second, minute, hour, day, month, weekday), or seven with the \
@@ -86,9 +87,11 @@ fn field_count_rule(dialect: Dialect) -> &'static str {
 /// How to turn the five fields of a crontab or a CronJob into an expression of this dialect.
 fn conversion_hint(dialect: Dialect, fields: usize) -> &'static str {
     match (dialect, fields) {
-        (Dialect::Spring, 5) => "; if it comes from a crontab or a CronJob, put \"0 \" in front for the second",
+        (Dialect::Spring, 5) => {
+            "; put \"0 \" in front for the second, or set the dialect to `cron` for a crontab or `kubernetes` for a CronJob"
+        }
         (Dialect::Quartz, 5) => {
-            "; if it comes from a crontab or a CronJob, put \"0 \" in front for the second, write `?` for the day or \
+            "; if it comes from a crontab, put \"0 \" in front for the second, write `?` for the day or \
              the weekday, and write weekdays as names"
         }
         _ => "",

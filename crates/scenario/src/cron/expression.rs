@@ -1,4 +1,4 @@
-//! Parses cron expressions with the rules of Vixie cron, and explains common mistakes. Time zones are left to
+//! Parses cron expressions with the rules of Vixie cron or of Kubernetes, and explains common mistakes. Time zones are left to
 //! `timetable`.
 
 use chrono::{NaiveDate, NaiveDateTime};
@@ -33,8 +33,38 @@ pub(super) struct Expression {
 impl Expression {
     pub(super) fn parse(text: &str) -> Result<Expression, InvalidSchedule> {
         let fields = split_into_six_fields(text)?;
-        let cron = compile(&fields).ok_or_else(|| invalid_field_error(&fields))?;
+        // Cron normally fires if either the day of the month or the weekday matches. If one of the two fields starts
+        // with `*`, as in `*/2`, both must match.
+        let needs_both_days = fields[3].starts_with('*') || fields[5].starts_with('*');
         let has_fixed_time = !fields[1].starts_with('*') && !fields[2].starts_with('*');
+        Expression::of_fields(fields, needs_both_days, has_fixed_time)
+    }
+
+    /// Reads the schedule of a Kubernetes CronJob.
+    pub(super) fn parse_cron_job(text: &str) -> Result<Expression, InvalidSchedule> {
+        let found = text.split_whitespace().count();
+        if found != 5 && !text.starts_with('@') {
+            return Err(InvalidSchedule::FieldCount { dialect: Dialect::Kubernetes, found });
+        }
+
+        let fields = split_into_six_fields(text)?;
+        if let Some(index) = (1..fields.len()).find(|index| !is_cron_job_field(fields[*index], *index)) {
+            let (field, values) = FIELDS[index];
+            let values = if index == 5 { "0 to 6 or sun to sat" } else { values };
+            let text = fields[index].to_owned();
+            return Err(InvalidSchedule::DialectField { dialect: Dialect::Kubernetes, text, field, values });
+        }
+
+        let is_any = |field: &str| field.split(',').any(|item| matches!(item, "*" | "?" | "*/1" | "?/1"));
+        Expression::of_fields(fields, is_any(fields[3]) || is_any(fields[5]), false)
+    }
+
+    fn of_fields(
+        fields: [&str; 6],
+        needs_both_days: bool,
+        has_fixed_time: bool,
+    ) -> Result<Expression, InvalidSchedule> {
+        let cron = compile(&fields, needs_both_days).ok_or_else(|| invalid_field_error(&fields))?;
         let expression = Expression { cron, has_fixed_time };
         match NaiveDate::from_ymd_opt(FIRST_SEARCHED_YEAR, 1, 1).and_then(|day| expression.after(day.into())) {
             Some(_) => Ok(expression),
@@ -79,10 +109,17 @@ fn abbreviated(field: &str, names: &[&str]) -> String {
     names.iter().fold(field.to_ascii_lowercase(), |field, name| field.replace(name, &name[..3]))
 }
 
-fn compile(fields: &[&str; 6]) -> Option<Cron> {
-    // Cron normally fires if either the day of the month or the weekday matches. If one of the two fields starts with
-    // `*`, as in `*/2`, both must match.
-    let needs_both_days = fields[3].starts_with('*') || fields[5].starts_with('*');
+/// A CronJob has no `L`, `W`, `#` or `+`, no full names, and no 7 for Sunday. `index` is that of [`FIELDS`].
+fn is_cron_job_field(field: &str, index: usize) -> bool {
+    let is_value = |value: &str| {
+        let names: &[&str] = if index == 5 { &WEEKDAYS } else { &MONTHS };
+        let is_number = value.bytes().all(|byte| byte.is_ascii_digit()) && (index != 5 || value.parse::<u8>() != Ok(7));
+        is_number || matches!(value, "*" | "?") || names.iter().any(|name| name[..3].eq_ignore_ascii_case(value))
+    };
+    field.split(',').all(|item| item.split('/').take(1).flat_map(|range| range.split('-')).all(is_value))
+}
+
+fn compile(fields: &[&str; 6], needs_both_days: bool) -> Option<Cron> {
     // `sloppy_ranges` accepts `1/5` (every fifth value, starting at 1), as Quartz and many other schedulers do.
     let parser = CronParser::builder().sloppy_ranges(true).dom_and_dow(needs_both_days).build();
     let has_empty_item = fields.iter().any(|field| field.split(',').any(str::is_empty));
@@ -95,7 +132,7 @@ fn invalid_field_error(fields: &[&str; 6]) -> InvalidSchedule {
     let is_invalid = |index: &usize| {
         let mut isolated = ["*"; 6];
         isolated[*index] = fields[*index];
-        compile(&isolated).is_none()
+        compile(&isolated, true).is_none()
     };
     let index = (0..fields.len()).find(is_invalid).unwrap_or_default();
     InvalidSchedule::Field { text: fields[index].to_owned(), field: FIELDS[index].0, values: FIELDS[index].1 }

@@ -15,8 +15,8 @@ const SETUP_COMMANDS: &str = ". [ [[ cd chdir command-v done echo elif exit expo
     pgrep pidof set sleep source test true type ulimit umask until which while";
 /// Shells, interpreters and other programs that run the command that follows them.
 const WRAPPERS: &str = "bash bundle chronic command cronic cronlock dash env flock ionice java lckdo lockf lockrun nice \
-    node nohup npm npx perl php pipenv pnpm poetry python ruby run-one runuser setlock setsid sh su sudo timeout uv \
-    with-lock-ex yarn zk-flock zsh";
+    node nohup npm npx perl php pipenv pnpm poetry python ruby run-one runuser setlock setsid sh su sudo timeout \
+    ts-node tsx uv with-lock-ex yarn zk-flock zsh";
 /// Programs that are wrappers only as `PROGRAM lock NAME COMMAND`.
 const LOCK_SUBCOMMAND_TOOLS: &str = "consul etcdctl";
 /// Further words that stand before a job's name: keywords of the shell, and the commands of task runners.
@@ -24,7 +24,7 @@ const FILLER_WORDS: &str = "artisan console do else exec manage.py rails rake ru
 /// Words in the name of a script that say nothing about the job that it runs.
 const GENERIC_SCRIPT_WORDS: &str = "cli cmd cron in job launch lock locked once script task with wrapper";
 /// Options whose value does not name the job, each with the wrapper that it belongs to.
-const OPTIONS_WITH_VALUE: [(&str, &str); 11] = [
+const OPTIONS_WITH_VALUE: [(&str, &str); 12] = [
     ("kubectl", "-c -n --container --namespace"),
     ("consul", "-name -timeout -token -token-file -http-addr -datacenter"),
     ("etcdctl", "--endpoints --user --cacert --cert --key"),
@@ -33,6 +33,7 @@ const OPTIONS_WITH_VALUE: [(&str, &str); 11] = [
     ("su", "-s"),
     ("timeout", "-s --signal"),
     ("java", "-cp -classpath"),
+    ("node", "-r --require --import --loader --experimental-loader"),
     ("php", "-c"),
     ("rails", "-e --environment"),
     ("runner", "-e --environment"),
@@ -136,7 +137,7 @@ fn main_program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -
             return words.find_map(requested_page).or(Some(file));
         } else if file.starts_with(|c: char| c.is_ascii_alphabetic()) && !is_lock_file(file) {
             let is_program = |word: &&str| word.contains('/') && !word.contains(['=', ':']) && !is_lock_file(word);
-            let task = task_argument(words.clone()).filter(|_| is_generic_name(file));
+            let task = task_argument(words.clone()).filter(|_| is_generic_name(file) || is_dispatcher(file));
             let wrapped =
                 words.filter(is_program).map(|word| file_name(word, variables)).find(|file| !is_wrapper(file));
             return wrapped.filter(|_| is_wrapper_script(file)).or(task).or(Some(file));
@@ -205,6 +206,11 @@ fn is_wrapper_script(file: &str) -> bool {
 fn is_generic_name(file: &str) -> bool {
     let stem = file.split('.').next().unwrap_or(file);
     stem.split(['-', '_']).all(|word| list_contains(GENERIC_SCRIPT_WORDS, word) || is_ignored_word(word))
+}
+
+/// Whether a program runs all jobs of an application, as `shop-cron` does.
+fn is_dispatcher(file: &str) -> bool {
+    matches!(file.rsplit_once(['-', '_']), Some((_, "cron" | "cli")))
 }
 
 fn is_ignored_word(word: &str) -> bool {

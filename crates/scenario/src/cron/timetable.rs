@@ -3,7 +3,7 @@
 
 use std::iter::successors;
 
-use chrono::{DateTime, Datelike, NaiveDateTime, TimeDelta};
+use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, TimeDelta};
 use domain::catalog::{Dialect, Schedule};
 
 use super::error::MAX_BYTES;
@@ -56,6 +56,7 @@ impl FiringRule {
                 lower_case.parse().map(FiringRule::Interval).map_err(InvalidSchedule::Interval)
             }
             Dialect::Default | Dialect::Cron => Ok(FiringRule::Cron(Box::new(Expression::parse(text)?))),
+            Dialect::Kubernetes => Ok(FiringRule::Cron(Box::new(Expression::parse_cron_job(text)?))),
             Dialect::Spring => spring::parse(&words.join(" ")).map(FiringRule::Java),
             Dialect::Quartz => quartz::parse(&lower_case).map(FiringRule::Java),
         }
@@ -90,15 +91,15 @@ impl Timetable {
         if cron.len() > MAX_BYTES {
             return Err(InvalidSchedule::TooLong);
         }
-        let (prefix, text) = zone::split_prefix(cron)?;
-        let rule =
-            FiringRule::parse(text, dialect).map_err(|error| FiringRule::with_scheduler_hint(error, text, dialect))?;
+        let (own_zone, text) = split_zone(cron, dialect)?;
+        let rule = FiringRule::parse(&text, dialect)
+            .map_err(|error| FiringRule::with_scheduler_hint(error, &text, dialect))?;
         let clock_change = match &rule {
             FiringRule::Cron(expression) if expression.has_fixed_time => ClockChange::FiresOnce,
             _ if dialect == Dialect::Quartz => ClockChange::FiresSecondTime,
             _ => ClockChange::FollowsClock,
         };
-        Ok(Timetable { rule, clock_change, zone: Zone::parse(time_zone)?.with_prefix(prefix)? })
+        Ok(Timetable { rule, clock_change, zone: Zone::parse(time_zone)?.with_prefix(own_zone)? })
     }
 
     /// Enables the deliberate bug `binder/local-time`: the schedule fires whenever the local time matches. It can then
@@ -174,6 +175,12 @@ impl Timetable {
         successors(self.after(ms), |ms| self.after(*ms))
     }
 
+    /// The time after which a preview begins. A date includes its midnight in the schedule's zone.
+    pub fn preview_start_ms(&self, from: &str) -> Result<i64, InvalidSchedule> {
+        let time_ms = parse_time(from)?;
+        Ok(midnight_ms(from, self.zone).map_or(time_ms, |ms| ms - 1))
+    }
+
     /// Formats the next `count` fire times in the schedule's zone, and points out where the clocks change.
     pub fn preview(&self, after_ms: i64, count: usize) -> Vec<String> {
         let mut offset_s = self.zone.offset_s(after_ms);
@@ -195,6 +202,36 @@ pub fn check(catalog: &[Schedule]) -> Result<(), InvalidCatalog> {
     catalog.iter().filter(|schedule| !schedule.follows_every_s()).try_for_each(|schedule| {
         Timetable::of(schedule).map(drop).map_err(|error| InvalidCatalog { name: schedule.name.clone(), error })
     })
+}
+
+/// Separates the zone that an expression names from its fields. The dialects of cron also read what people paste from
+/// Sidekiq and Celery: a zone after the fields, and spaces in a list.
+pub fn split_zone(cron: &str, dialect: Dialect) -> Result<(Option<Zone>, String), InvalidSchedule> {
+    let (prefix, text) = zone::split_prefix(cron)?;
+    if !matches!(dialect, Dialect::Default | Dialect::Cron) {
+        return Ok((prefix, text.to_owned()));
+    }
+
+    let (zone, text) = match zone::split_suffix(text) {
+        Some((suffix, fields)) if prefix.is_none() => (Some(suffix), fields),
+        _ => (prefix, text),
+    };
+    let words: Vec<&str> = text.split_whitespace().collect();
+    // In five words, a comma before a space is a mistake, because the fields would be too few.
+    Ok((zone, if words.len() > 5 { words.join(" ").replace(", ", ",") } else { words.join(" ") }))
+}
+
+/// Writes a date as its midnight in the zone of the first schedule. Any other text stays as it is.
+pub(crate) fn resolve_date(text: &mut String, schedules: &[Schedule]) {
+    let zone = schedules.first().and_then(|schedule| Zone::parse(&schedule.time_zone).ok());
+    let midnight = zone.and_then(|zone| midnight_ms(text, zone)).filter(|ms| parse_time(text) != Ok(*ms));
+    if let Some(time) = midnight.and_then(DateTime::from_timestamp_millis) {
+        *text = time.to_rfc3339();
+    }
+}
+
+fn midnight_ms(date: &str, zone: Zone) -> Option<i64> {
+    zone.start_of(date.parse::<NaiveDate>().ok()?)
 }
 
 /// Parses an RFC 3339 time, or a date, which means midnight in UTC. Returns milliseconds since the Unix epoch.

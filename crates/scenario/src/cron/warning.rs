@@ -4,8 +4,8 @@ use std::fmt;
 
 use domain::catalog::{Dialect, Schedule};
 
-use super::timetable::Timetable;
-use super::zone::{LONGEST_SHIFT_MS, split_prefix};
+use super::timetable::{Timetable, split_zone};
+use super::zone::LONGEST_SHIFT_MS;
 
 const HOUR_MS: i64 = 3_600_000;
 /// Dialects are compared for 400 days at least, and for longer if the schedule fires rarely.
@@ -99,7 +99,7 @@ pub fn warnings(schedule: &Schedule, from_ms: i64) -> Vec<Warning> {
 fn long_step_warning(schedule: &Schedule) -> Option<Warning> {
     const CYCLES: [(u32, &str); 6] =
         [(60, "minute"), (60, "hour"), (24, "day"), (31, "month"), (12, "year"), (7, "week")];
-    let (_, text) = split_prefix(&schedule.cron).ok()?;
+    let (_, text) = split_zone(&schedule.cron, schedule.dialect).ok()?;
     let fields: Vec<&str> = text.split_whitespace().collect();
     let cycles = if fields.len() == 5 { &CYCLES[1..] } else { &CYCLES };
     fields.iter().zip(cycles).find_map(|(field, &(length, cycle))| {
@@ -111,7 +111,7 @@ fn long_step_warning(schedule: &Schedule) -> Option<Warning> {
 
 /// Only for five fields. With six, the comparison with Spring finds the same difference.
 fn either_day_warning(schedule: &Schedule, timetable: &Timetable, from_ms: i64) -> Option<Warning> {
-    let (_, text) = split_prefix(&schedule.cron).ok()?;
+    let (_, text) = split_zone(&schedule.cron, schedule.dialect).ok()?;
     let fields: Vec<&str> = text.split_whitespace().collect();
     let [minute, hour, day, month, weekday] = fields[..] else { return None };
     if day.starts_with(['*', '?']) || weekday.starts_with(['*', '?', '+']) {

@@ -50,8 +50,7 @@ pub(super) fn check_typing(words: &[&str]) -> Result<(), InvalidSchedule> {
     }
 }
 
-/// The time zone that follows the fields, as in `0 22 * * * Europe/Zagreb`. It is refused rather than used, because a
-/// mistyped weekday such as `WET` would turn six fields into another schedule of five.
+/// What looks like a time zone after the fields, as in `0 22 * * * CEST`.
 pub(super) fn zone_after_fields<'a>(words: &[&'a str]) -> Option<&'a str> {
     let field_count = match words {
         [first, _, offset, ..] if first.eq_ignore_ascii_case("@every") && is_interval_offset(offset) => 3,

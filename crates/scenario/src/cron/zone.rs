@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use chrono::{DateTime, FixedOffset, LocalResult, NaiveDateTime, Offset, TimeZone};
+use chrono::{DateTime, FixedOffset, LocalResult, NaiveDate, NaiveDateTime, Offset, TimeZone};
 use chrono_tz::{GapInfo, TZ_VARIANTS, Tz};
 
 use super::InvalidSchedule;
@@ -50,7 +50,7 @@ impl Zone {
         }
     }
 
-    /// The zone of a schedule that has this setting, and whose expression may begin with `CRON_TZ=`.
+    /// The zone of a schedule that has this setting, and whose expression may name a zone too.
     pub(super) fn with_prefix(self, prefix: Option<Zone>) -> Result<Zone, InvalidSchedule> {
         match prefix {
             Some(prefix) if prefix != self && self != Zone::Named(Tz::UTC) => {
@@ -97,6 +97,14 @@ impl Zone {
         }
     }
 
+    /// The first instant of a day.
+    pub(super) fn start_of(self, day: NaiveDate) -> Option<i64> {
+        match self.occurrence(day.into()) {
+            Occurrence::Once(ms) | Occurrence::Twice(ms, _) => Some(ms),
+            Occurrence::Skipped { gap_end_ms } => gap_end_ms,
+        }
+    }
+
     /// If the clocks go back soon after `ms`: the local time that they go back to.
     pub(super) fn start_of_repetition(self, ms: i64) -> Option<NaiveDateTime> {
         let offset_s = self.offset_s(ms);
@@ -122,8 +130,17 @@ impl fmt::Display for Zone {
     }
 }
 
+/// Splits Sidekiq's `0 6 * * * Europe/Paris` into the zone and the expression. A short name stays, because a mistyped
+/// weekday such as `WET` would turn six fields into another schedule of five.
+pub(super) fn split_suffix(cron: &str) -> Option<(Zone, &str)> {
+    let (fields, name) = cron.rsplit_once(char::is_whitespace)?;
+    let is_unmistakable =
+        name.eq_ignore_ascii_case("UTC") || (name.contains('/') && name.starts_with(char::is_alphabetic));
+    Some((Zone::parse(name).ok().filter(|_| is_unmistakable)?, fields.trim_end()))
+}
+
 /// Splits `CRON_TZ=Asia/Tokyo 30 4 * * *` into the zone and the expression. `TZ=` means the same.
-pub(crate) fn split_prefix(cron: &str) -> Result<(Option<Zone>, &str), InvalidSchedule> {
+pub(super) fn split_prefix(cron: &str) -> Result<(Option<Zone>, &str), InvalidSchedule> {
     let text = cron.trim();
     let (first, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
     match first.split_once('=') {

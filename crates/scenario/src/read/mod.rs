@@ -50,10 +50,21 @@ impl Scenario {
         }
         let scenario = read_scenario(&root, &mut problems);
         match (scenario, problems.is_empty()) {
-            (Some(scenario), true) => Ok(scenario),
+            (Some(scenario), true) => Ok(with_resolved_dates(scenario)),
             _ => Err(problems.in_text(text)),
         }
     }
+}
+
+fn with_resolved_dates(mut scenario: Scenario) -> Scenario {
+    let step_times = scenario.steps.iter_mut().filter_map(|step| match &mut step.action {
+        Action::Time(time) => Some(time),
+        _ => None,
+    });
+    for time in step_times.chain(&mut scenario.setup.start_time) {
+        crate::cron::timetable::resolve_date(time, &scenario.setup.schedules);
+    }
+    scenario
 }
 
 /// Reads an action from JSON, in the short form of scenario files: `{"pause": "A"}`. Does not check whether the

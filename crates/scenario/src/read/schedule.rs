@@ -11,7 +11,7 @@ use super::values::{number, text, word};
 use crate::cron::InvalidSchedule;
 use crate::cron::crontab::HASH_KEY;
 use crate::cron::timetable::{self, Timetable};
-use crate::cron::zone::{Zone, split_prefix};
+use crate::cron::zone::Zone;
 use crate::{FileProblem, Scenario};
 
 /// A timer is always a little late, so a shorter grace time could skip every slot.
@@ -104,7 +104,7 @@ fn is_default_keyword(node: &Node) -> bool {
     matches!(&node.value, Value::Text(text) if text == "default")
 }
 
-/// Reads a cron expression, and moves the zone of a `CRON_TZ=` prefix to `time_zone`. If the dialect is not known, any
+/// Reads a cron expression, and moves a zone that it names to `time_zone`. If the dialect is not known, any
 /// will do. An invalid expression is reported but still returned, so that the caller does not also report it as missing.
 fn read_cron(
     node: &Node,
@@ -117,9 +117,9 @@ fn read_cron(
     let parse_in = |dialect: Dialect| Timetable::in_dialect(&written, &zone_name, dialect);
     let dialect = dialect.or_else(|| Dialect::ALL.into_iter().find(|dialect| parse_in(*dialect).is_ok()));
     ok_or_report(parse_in(dialect.unwrap_or_default()), node, problems);
-    let (prefix, cron) = split_prefix(&written).unwrap_or((None, &written));
-    *time_zone = prefix.or(*time_zone);
-    Some(cron.to_owned())
+    let (own_zone, cron) = timetable::split_zone(&written, dialect.unwrap_or_default()).unwrap_or((None, written));
+    *time_zone = own_zone.or(*time_zone);
+    Some(cron)
 }
 
 fn read_zone(node: &Node, problems: &mut Problems) -> Option<Zone> {

@@ -30,9 +30,9 @@ pub enum Command {
         /// The time zone's IANA name, such as Europe/Berlin, or an offset, such as UTC+8.
         #[arg(long, value_name = "ZONE", allow_hyphen_values = true, default_value = "UTC")]
         time_zone: String,
-        /// Start at this date or time, such as 2027-03-27 (default: now).
-        #[arg(long, value_name = "TIME", value_parser = timetable::parse_time)]
-        from: Option<i64>,
+        /// Start at this time, or at midnight of this date in the schedule's zone, such as 2027-03-27 (default: now).
+        #[arg(long, value_name = "TIME")]
+        from: Option<String>,
         /// How many fire times to print.
         #[arg(long, default_value_t = 5)]
         count: u16,
@@ -104,7 +104,7 @@ fn dialect_parser() -> impl TypedValueParser<Value = Dialect> {
 pub fn main(command: Command) -> ExitCode {
     let status = match command {
         Command::Next { cron, dialect, time_zone, from, count } => {
-            print_fire_times(&Schedule { dialect, time_zone, ..Schedule::new("", &cron) }, from, count)
+            print_fire_times(&Schedule { dialect, time_zone, ..Schedule::new("", &cron) }, from.as_deref(), count)
         }
         Command::List { file } => CatalogFile::open(&file).map(|file| print_schedules(&file)),
         Command::Add(settings) => apply_change("add", &settings.target, settings.json()),
@@ -133,9 +133,13 @@ impl ScheduleSettings {
     }
 }
 
-fn print_fire_times(schedule: &Schedule, from_ms: Option<i64>, count: u16) -> Result<u8, String> {
+fn print_fire_times(schedule: &Schedule, from: Option<&str>, count: u16) -> Result<u8, String> {
     let timetable = Timetable::of(schedule).map_err(|error| error.to_string())?;
-    let from_ms = from_ms.unwrap_or_else(|| chrono::Utc::now().timestamp_millis());
+    let from_ms = match from {
+        Some(from) => timetable.preview_start_ms(from).map_err(|error| format!("--from: {error}"))?,
+        None => chrono::Utc::now().timestamp_millis(),
+    };
+
     timetable.preview(from_ms, count.into()).iter().for_each(output::line);
     for warning in cron::warnings(schedule, from_ms) {
         output::error(format_args!("warning: {warning}"));

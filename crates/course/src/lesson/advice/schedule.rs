@@ -4,7 +4,7 @@
 use std::fmt;
 
 use domain::catalog::Dialect;
-use scenario::cron::timetable::Timetable;
+use scenario::cron::timetable::{Timetable, split_zone};
 use scenario::cron::zone::Zone;
 use scenario::cron::{InvalidSchedule, nickname};
 
@@ -141,9 +141,11 @@ fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {
     if uppercase.starts_with("@SCHEDULED") || uppercase.starts_with("${") {
         return Err(ScheduleError::Annotation);
     }
-    if uppercase.contains("TZ=") {
-        return Err(ScheduleError::ZoneInCron);
-    }
+    let uppercase = match split_zone(&uppercase, Dialect::Cron) {
+        Ok((None, fields)) if !uppercase.contains("TZ=") => fields,
+        _ => return Err(ScheduleError::ZoneInCron),
+    };
+
     let mut field_texts: Vec<String> = uppercase.split_whitespace().map(str::to_owned).collect();
     let found = field_texts.len();
     let dialect = if found == 6 { Dialect::Spring } else { Dialect::Cron };

@@ -1,5 +1,6 @@
 mod dialects;
 mod files;
+mod pasted;
 
 use domain::catalog::*;
 use proptest::prelude::*;
@@ -37,7 +38,7 @@ fn errors_name_the_mistake() {
         ("0 24 * * *", "UTC", "`24` is not a valid hour"),
         (", * * * *", "UTC", "`,` is not a valid minute"),
         ("*/0 * * * *", "UTC", "`*/0` is not a valid minute"),
-        ("0 9 * * 1, 3", "UTC", "remove the space after `1,`"),
+        ("0 9 * * 1 Asia/Tokyo", "Europe/Paris", "names the time zone Asia/Tokyo"),
         ("0 9 * * 1–5", "UTC", "the character – is not allowed"),
         ("“0 9 * * *”", "UTC", "the character “ is not allowed"),
         ("* * * *", "UTC", "this one has 4"),
@@ -215,12 +216,14 @@ fn full_names_and_a_zone_prefix_are_read() {
 }
 
 #[test]
-fn zone_after_the_fields_is_named_in_every_dialect_and_in_a_crontab() {
+fn zone_after_the_fields_is_named_where_it_cannot_be_read() {
     for fields in ["0 22 * * *", "0 0 22 ? * MON", "0 0 22 * * ? 2030", "@daily", "@every 1h", "@every 1h +5m"] {
         for zone in ["Europe/Zagreb", "europe/zagreb", "(Europe/Zagrb)", "in Zagreb", "utc", "CEST", "GMT+2", "+02:00"]
         {
             let cron = format!("{fields} {zone}");
-            for dialect in Dialect::ALL {
+            let is_sidekiqs = ["europe/zagreb", "utc"].contains(&&*zone.to_lowercase());
+            let is_read = |dialect: &Dialect| is_sidekiqs && matches!(dialect, Dialect::Default | Dialect::Cron);
+            for dialect in Dialect::ALL.into_iter().filter(|dialect| !is_read(dialect)) {
                 let error = Timetable::in_dialect(&cron, "UTC", dialect).err();
                 assert!(matches!(error, Some(InvalidSchedule::HasZone(_))), "{cron}: {error:?}");
             }
