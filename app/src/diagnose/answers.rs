@@ -77,6 +77,7 @@ impl Answers {
             DiagnosisQuestion::Missing | DiagnosisQuestion::Logs => is_never,
             DiagnosisQuestion::Delay | DiagnosisQuestion::Meanwhile => is_late,
             DiagnosisQuestion::Often => !is_never,
+            DiagnosisQuestion::Timing => is_twice && !self.has_any(&[CronJob, Cron]),
             DiagnosisQuestion::Pods => is_never && self.has_any(&[CronJob]),
             DiagnosisQuestion::Restart => is_never && !self.has_any(&[CronJob, OneTick, SomeTicks, NeverRan]),
             DiagnosisQuestion::OtherJobs => is_never && !self.has_any(&[CronJob, OneTick]),

@@ -6,7 +6,7 @@ use super::questions::DiagnosisQuestion;
 use super::ranking::likeliest;
 
 /// No symptom has more questions that apply together.
-pub(super) const MAX_QUESTIONS: usize = 9;
+pub(super) const MAX_QUESTIONS: usize = 10;
 
 /// Counts from 1. A question that is asked again keeps the place of its answer among the others.
 pub(super) fn number_of(answers: &Answers, question: DiagnosisQuestion) -> usize {

@@ -159,7 +159,10 @@ fn question(answers: &Answers, question: DiagnosisQuestion) -> AnyView {
 }
 
 fn lock_commands_view(answers: &Answers, question: DiagnosisQuestion) -> Option<AnyView> {
-    let guide = lock_commands::guide(answers.answer_to(DiagnosisQuestion::Lock)?)?;
+    let guide = lock_commands::guide(
+        answers.answer_to(DiagnosisQuestion::Lock)?,
+        answers.answer_to(DiagnosisQuestion::Scheduler),
+    )?;
     let guide = view! { <div class="diagnose-look" inner_html=guide></div> };
     match question {
         DiagnosisQuestion::LockDuringRun | DiagnosisQuestion::LockWhileOverdue => Some(

@@ -11,6 +11,7 @@ pub(super) enum DiagnosisQuestion {
     Missing,
     Delay,
     Often,
+    Timing,
     FirstRun,
     Logs,
     Pods,
@@ -36,6 +37,7 @@ pub(super) enum Answer {
     OneTick, SomeTicks, SeveralInARow, AllTicks, NeverRan,
     WholeHours, WholePeriod, SameDelay, SecondsLate, MinutesLate, Growing,
     Always, Sometimes, Once,
+    ByClock, ByInterval, PollsRows,
     StillRunning, Slow, Finished, Failed,
     Unfinished, LostLeadership, ErrorThenLocked, Error, LoggedLocked, LoggedMissed, Enqueued, OtherJob, Asleep, NothingLogged,
     JobRuns, OnlySidecar, PodFailed, NoJob,
@@ -74,13 +76,14 @@ const fn choice(answer: Answer, value: &'static str, label: &'static str, detail
 }
 
 impl DiagnosisQuestion {
-    pub const ALL: [DiagnosisQuestion; 17] = [
+    pub const ALL: [DiagnosisQuestion; 18] = [
         DiagnosisQuestion::Scheduler,
         DiagnosisQuestion::Process,
         DiagnosisQuestion::Gap,
         DiagnosisQuestion::Missing,
         DiagnosisQuestion::Delay,
         DiagnosisQuestion::Often,
+        DiagnosisQuestion::Timing,
         DiagnosisQuestion::FirstRun,
         DiagnosisQuestion::Logs,
         DiagnosisQuestion::Pods,
@@ -100,7 +103,7 @@ impl DiagnosisQuestion {
 
     /// Whether it asks how the job is set up, rather than what happened to it.
     pub fn is_about_set_up(self) -> bool {
-        matches!(self, DiagnosisQuestion::Scheduler | DiagnosisQuestion::Lock)
+        matches!(self, DiagnosisQuestion::Scheduler | DiagnosisQuestion::Timing | DiagnosisQuestion::Lock)
     }
 
     /// Whether its answer is read from the store, rather than from logs or memory.
@@ -138,6 +141,7 @@ impl DiagnosisQuestion {
             DiagnosisQuestion::Missing => &MISSING,
             DiagnosisQuestion::Delay => &DELAY,
             DiagnosisQuestion::Often => &OFTEN,
+            DiagnosisQuestion::Timing => &TIMING,
             DiagnosisQuestion::FirstRun => &FIRST_RUN,
             DiagnosisQuestion::Logs => &LOGS,
             DiagnosisQuestion::Pods => &PODS,
@@ -242,6 +246,23 @@ static OFTEN: QuestionText = QuestionText {
     ],
 };
 
+static TIMING: QuestionText = QuestionText {
+    name: "timing",
+    topic: "Schedule",
+    title: "When is the job meant to run?",
+    hint: "Look at its schedule in the code.",
+    choices: &[
+        choice(ByClock, "cron", "At times on the clock", "A cron expression, or “daily at 02:00”"),
+        choice(ByInterval, "interval", "At an interval", "“Every ten minutes”, `fixedRate` or `fixedDelay`"),
+        choice(
+            PollsRows,
+            "rows",
+            "Whenever rows are waiting",
+            "It polls a table or an outbox, and a row was handled twice",
+        ),
+    ],
+};
+
 static FIRST_RUN: QuestionText = QuestionText {
     name: "first",
     topic: "First run",
@@ -270,7 +291,12 @@ static LOGS: QuestionText = QuestionText {
             "A run failed, and later ticks are skipped",
         ),
         choice(Error, "error", "An error", "In the last run, or when the job was due"),
-        choice(LoggedLocked, "locked", "Skipped because it is locked", "Or “already running”, or “not the leader”"),
+        choice(
+            LoggedLocked,
+            "locked",
+            "Skipped, because it is locked or overlapping",
+            "Or “already running”, or “not the leader”, with no error before it",
+        ),
         choice(LoggedMissed, "missed", "A missed tick", "The scheduler says “missed” or “misfire”"),
         choice(Enqueued, "queued", "Sent, but never started", "It went into a queue, and no worker took it"),
         choice(OtherJob, "busy", "Another job was running", "It was still busy when this one was due"),

@@ -30,12 +30,16 @@ const MIN_SHARE: f64 = 0.005;
 /// The same limit for a cause that one of the answers makes unlikely.
 const MIN_SHARE_IF_UNLIKELY: f64 = 0.2;
 
-/// One to three causes, the likeliest first. Each comes as the pattern that explains the answers best.
+/// One to three causes, the likeliest first, and never one before a commoner one that fits each answer as well.
+/// Each comes as the pattern that explains the answers best.
 pub(super) fn likeliest(answers: &Answers) -> Vec<&'static AnswerPattern> {
-    let mut scored = Vec::new();
+    let mut scored: Vec<(&AnswerPattern, f64)> = Vec::new();
     for (rank, patterns) in evidence::causes(answers.symptom).enumerate() {
         let rank_penalty = HALF_SCORE_RANK + rank as f64;
-        let scores = patterns.iter().map(|pattern| (pattern, score(pattern, answers) / rank_penalty));
+        let scores = patterns.iter().map(|pattern| {
+            let as_good = scored.iter().filter(|(commoner, _)| fits_as_well(commoner, pattern, answers));
+            (pattern, as_good.map(|(_, score)| *score).fold(score(pattern, answers) / rank_penalty, f64::min))
+        });
         let best_pattern = scores.max_by(|(_, left), (_, right)| left.total_cmp(right));
         scored.extend(best_pattern);
     }
@@ -43,6 +47,14 @@ pub(super) fn likeliest(answers: &Answers) -> Vec<&'static AnswerPattern> {
     let best_score = scored.first().map_or(0.0, |(_, best_score)| *best_score);
     scored.retain(|(pattern, score)| *score > best_score * min_share(pattern, answers));
     scored.into_iter().take(MAX_CAUSES).map(|(pattern, _)| pattern).collect()
+}
+
+fn fits_as_well(pattern: &AnswerPattern, other: &AnswerPattern, answers: &Answers) -> bool {
+    let fits = |question: DiagnosisQuestion| match answers.answer_to(question) {
+        Some(answer) => weight(pattern, question, answer) >= weight(other, question, answer),
+        None => !question.has_any(pattern.requires),
+    };
+    !pattern.is_rare && DiagnosisQuestion::ALL.into_iter().all(fits)
 }
 
 fn min_share(pattern: &AnswerPattern, answers: &Answers) -> f64 {

@@ -293,6 +293,96 @@ fn an_impossible_cause_is_not_offered_however_well_the_rest_fits() {
     assert!(!result(Symptom::Twice, &known).contains(&"a-cronjob-started-a-second-pod"));
 }
 
+/// What follows from the meaning of an answer alone: the answer, and the start of each cause that cannot be true with it.
+const RULED_OUT: [(Symptom, Answer, &str); 15] = [
+    (
+        Symptom::Twice,
+        NoLock,
+        "the-lock-is-not the-lock-does-not a-timer-is-late taking-the-lock there-are-two-leaders \
+        the-lock-was a-standby the-lease- a-replica-released the-lock-ended all-replicas-use",
+    ),
+    (Symptom::Twice, SameProcess, "a-timer-is-late the-lock-does-not there-are-two each-replica-counts a-cronjob"),
+    (Symptom::Twice, OtherProcess, "the-timer-woke-early"),
+    (Symptom::Twice, Finished, "the-next-tick-began"),
+    (Symptom::Twice, ByClock, "each-replica-counts two-runs-read"),
+    (Symptom::Twice, CronJob, "each-replica-counts"),
+    (Symptom::Twice, Spring, "a-cronjob"),
+    (
+        Symptom::Never,
+        NeverRan,
+        "an-earlier-run the-replica-died the-schedule-was-cleared the-lease-is-far \
+        the-clocks-went the-locks-row the-unlock a-living-holder a-sidecar",
+    ),
+    (
+        Symptom::Never,
+        NoLock,
+        "the-lease-is-far the-lock-never the-locks-row the-unlock a-living-holder \
+        another-application the-leader-",
+    ),
+    (Symptom::Never, NoExpiry, "the-lease-is-far a-living-holder"),
+    (Symptom::Never, ExpiryMoves, "the-lock-never"),
+    (Symptom::Never, ExpiryFixed, "the-lock-never"),
+    (Symptom::Never, DeadHolder, "a-living-holder the-leader-does-not"),
+    (Symptom::Never, Spring, "a-sidecar"),
+    (Symptom::Late, NoLock, "the-tick-waited"),
+];
+
+/// An impossible answer gives a pattern the score zero, so this holds for every path. The walks check that it does.
+#[test]
+fn no_path_offers_a_cause_that_one_of_its_answers_rules_out() {
+    let mut random = SeededRandom(11);
+    for (symptom, answer, starts) in RULED_OUT {
+        let question = DiagnosisQuestion::ALL.into_iter().find(|question| question.has_any(&[answer])).unwrap();
+        for start in starts.split_whitespace() {
+            let patterns: Vec<_> =
+                evidence::causes(symptom).flatten().filter(|one| one.cause.starts_with(start)).collect();
+            assert!(!patterns.is_empty(), "{start}");
+            for pattern in patterns {
+                assert_eq!(pattern.fit(question, answer), Some(evidence::Fit::Impossible), "{answer:?}: {pattern:?}");
+            }
+        }
+
+        for _ in 0..10 {
+            let pick = |offered: &[Answer]| {
+                Some(if offered.contains(&answer) { answer } else { offered[random.below(offered.len())] })
+            };
+            let answers = walk(symptom, pick);
+            let is_ruled_out = |cause: &&str| starts.split_whitespace().any(|start| cause.starts_with(start));
+            assert!(!answers.has_any(&[answer]) || !causes(&answers).iter().any(is_ruled_out), "{answers:?}");
+        }
+    }
+}
+
+#[test]
+fn the_textbook_cause_and_each_cause_with_signs_of_its_own_come_first() {
+    let late = [Spring, OtherProcess, SecondsApart, Always, Finished, NoChange, InShedLockTable];
+    let slow = [Spring, OtherProcess, Sometimes, Slow, InShedLockTable, EndsEarly];
+    let overlap = [Quartz, OtherProcess, PeriodApart, Sometimes, ByClock, Slow, OtherStore, SeveralLocks];
+    for (symptom, known, first) in [
+        (Symptom::Twice, late.to_vec(), "a-timer-is-late"),
+        (Symptom::Twice, [&late[..], &[ByClock]].concat(), "a-timer-is-late"),
+        (Symptom::Twice, [&late[..], &[ByInterval]].concat(), "each-replica-counts"),
+        (Symptom::Twice, slow.to_vec(), "the-job-outlasts"),
+        (Symptom::Twice, [&slow[..], &[SecondsApart, NoChange]].concat(), "the-job-outlasts"),
+        (Symptom::Twice, overlap.to_vec(), "the-next-tick-began"),
+        (Symptom::Twice, vec![Spring, OtherProcess, Together, Sometimes, PollsRows, NoLock], "two-runs-read"),
+        (
+            Symptom::Twice,
+            vec![Library, OtherProcess, Together, Always, NoChange, OtherStore, HeldThroughout],
+            "the-lock-does-not-cover",
+        ),
+        (
+            Symptom::Never,
+            vec![Queue, AllTicks, NothingLogged, AllJobs, OtherStore, ExpiryMoves, OneReplica],
+            "the-leader-does-not-have",
+        ),
+        (Symptom::Never, vec![Laravel, AllTicks, LoggedLocked, OtherStore, ExpiryFixed], "the-lease-is-far-longer"),
+    ] {
+        let offered = result(symptom, &known);
+        assert!(offered[0].starts_with(first), "{known:?}: {offered:?}");
+    }
+}
+
 #[test]
 fn a_question_is_skipped_only_if_it_cannot_change_the_result() {
     let mut random = SeededRandom(3);

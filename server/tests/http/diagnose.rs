@@ -63,6 +63,7 @@ fn the_links_of_the_answers_lead_to_causes_with_reasons_and_a_timeline() {
         "Different processes",
         "Minutes or more",
         "I don’t know",
+        "At times on the clock",
         "Running for a long time",
         "Nothing special",
         "In Redis",
@@ -202,15 +203,40 @@ async fn the_queries_for_shedlock_tell_held_from_released_in_any_time_zone() {
     execute(&mut holder, fill).await;
     execute(&mut reader, "set default_transaction_read_only = on; set lock_timeout = '1s'").await;
     let expected = ["a pod-a held", "b pod-a free", "c pod-a ended before it was taken"];
-    for zone in ["UTC", "Europe/Berlin", "America/New_York"] {
-        execute(&mut reader, &format!("set time zone '{zone}'")).await;
-        assert_eq!(rows(&mut reader, &look, &["name", "locked_by", "state"]).await, expected, "{zone}");
+    for kind in ["timestamp", "timestamptz"] {
+        let alter = format!("alter table shedlock alter lock_until type {kind}, alter locked_at type {kind}");
+        execute(&mut holder, &format!("set time zone 'UTC'; {alter}")).await;
+        for zone in ["UTC", "Europe/Berlin", "America/New_York"] {
+            execute(&mut reader, &format!("set time zone '{zone}'")).await;
+            assert_eq!(rows(&mut reader, &look, &["name", "locked_by", "state"]).await, expected, "{kind} {zone}");
+        }
     }
 
     assert!(rows(&mut reader, &uncommitted, &["pid"]).await.is_empty());
     execute(&mut holder, "begin; update shedlock set lock_until = lock_until + '1 hour' where name = 'b'").await;
     assert_eq!(rows(&mut reader, &look, &["name", "locked_by", "state"]).await, expected);
     assert_eq!(rows(&mut reader, &uncommitted, &["state"]).await, ["idle in transaction"]);
+    arena.close().await;
+}
+
+/// The states are those that Quartz 2.5.2 writes, with and without `@DisallowConcurrentExecution`.
+#[tokio::test]
+async fn the_query_for_quartz_finds_a_run_only_in_an_executing_row() {
+    let [look] = commands("other&runner=quartz").try_into().unwrap();
+    let arena = OwnArena::open().await;
+    let mut connection = arena.connect_postgres().await.unwrap();
+    let fill = "create temp table jobs as select 's' as sched_name, 'g' as job_group, job_name, trigger_state, state,
+            'pod-a' as instance_name, 0::bigint as fired_time,
+            (extract(epoch from now() + due::interval) * 1000)::bigint as next_fire_time
+        from (values ('a', 'WAITING', 'EXECUTING', '1 min'), ('b', 'BLOCKED', 'EXECUTING', '1 min'),
+            ('c', 'ACQUIRED', 'ACQUIRED', '10 s'), ('d', 'WAITING', null, '1 hour'), ('e', 'BLOCKED', null, '-1 hour'),
+            ('f', 'ACQUIRED', 'ACQUIRED', '-1 hour')) v(job_name, trigger_state, state, due);
+        create temp view qrtz_triggers as select * from jobs;
+        create temp view qrtz_fired_triggers as select * from jobs where state is not null";
+    execute(&mut connection, fill).await;
+
+    let expected = ["a running", "b running", "c free", "d free", "e stuck", "f stuck"];
+    assert_eq!(rows(&mut connection, &look, &["job_name", "reading"]).await, expected);
     arena.close().await;
 }
 

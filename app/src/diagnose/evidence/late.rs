@@ -20,7 +20,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
     ]),
     pattern("the-tick-waited-for-a-dead-holders-lease")
         .typical(&[MinutesLate, Once, EarlierRunAborted, ExpiryFixed, DeadHolder])
-        .plausible(&[WholeHours, SameDelay, SecondsLate, Sometimes, NotUp, ExpiryMoves, Free, NotFound, OneReplica]),
+        .plausible(&[WholeHours, SameDelay, SecondsLate, Sometimes, NotUp, ExpiryMoves, Free, NotFound, OneReplica])
+        .impossible_with(&[NoLock]),
     pattern("the-schedule-is-read-in-another-time-zone")
         .typical(&[WholeHours, Always, Idle])
         .plausible(&[Sometimes, Once])

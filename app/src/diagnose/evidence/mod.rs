@@ -11,7 +11,8 @@ use super::questions::DiagnosisQuestion;
 /// One way in which a cause shows itself. A cause that looks very different in two settings has a pattern for each.
 ///
 /// If a pattern lists a typical or plausible answer to a question about what happened, all other answers to that
-/// question count against it. For the questions about the scheduler and the lock's store, only `unlikely_with` does.
+/// question count against it. For the questions about the scheduler, the schedule and the lock's store,
+/// only `unlikely_with` does.
 #[derive(Debug)]
 pub(super) struct AnswerPattern {
     /// The cause's anchor in the full list.

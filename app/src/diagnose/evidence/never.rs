@@ -22,32 +22,37 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .typical(&[Library, OwnCode, AllTicks, Error, RestartHelps, Crashed])
         .plausible(&[NothingLogged, Unfinished, StoreTrouble, NoChange, Asleep])
         .unlikely_with(&[CronJob, Cron, Laravel]),
-    pattern("an-earlier-run-hangs").typical(&[AllTicks, Unfinished, JobRuns, RestartHelps, OneReplica]).plausible(&[
-        SomeTicks,
-        SeveralInARow,
-        LoggedLocked,
-        LoggedMissed,
-        OtherJob,
-        NothingLogged,
-        StoreTrouble,
-        NoChange,
-        ExpiryMoves,
-        ExpiryFixed,
-        NoExpiry,
-        Free,
-        NotFound,
-        MoreLoad,
-    ]),
+    pattern("an-earlier-run-hangs")
+        .typical(&[AllTicks, Unfinished, JobRuns, RestartHelps, OneReplica])
+        .plausible(&[
+            SomeTicks,
+            SeveralInARow,
+            LoggedLocked,
+            LoggedMissed,
+            OtherJob,
+            NothingLogged,
+            StoreTrouble,
+            NoChange,
+            ExpiryMoves,
+            ExpiryFixed,
+            NoExpiry,
+            Free,
+            NotFound,
+            MoreLoad,
+        ])
+        .impossible_with(&[NeverRan]),
     // The job logs too little to show that it has not ended, and it blocks the only thread.
     pattern("an-earlier-run-hangs")
         .typical(&[Spring, AllTicks, NothingLogged, RestartHelps, AllJobs])
         .plausible(&[SeveralInARow, OnlyThisJob, StoreTrouble, NoChange, Asleep, MoreLoad])
-        .unlikely_with(&[CronJob, Cron, Queue, Laravel, Hangfire]),
+        .unlikely_with(&[CronJob, Cron, Queue, Laravel, Hangfire])
+        .impossible_with(&[NeverRan]),
     pattern("the-schedule-does-not-mean-what-you-think")
         .typical(&[NeverRan, SomeTicks, NothingLogged, RestartFails, OnlyThisJob, ConfigChanged])
         .plausible(&[OneTick, SeveralInARow, AllTicks, Deployed, NoChange]),
-    pattern("the-replica-died-in-the-job").typical(&[OneTick, Unfinished, PodFailed, Crashed, DeadHolder]).plausible(
-        &[
+    pattern("the-replica-died-in-the-job")
+        .typical(&[OneTick, Unfinished, PodFailed, Crashed, DeadHolder])
+        .plausible(&[
             SomeTicks,
             SeveralInARow,
             LoggedLocked,
@@ -58,13 +63,13 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             ErrorThenLocked,
             Asleep,
             MoreLoad,
-        ],
-    ),
+        ])
+        .impossible_with(&[NeverRan]),
     pattern("the-schedule-was-cleared-with-the-cache")
         .typical(&[Queue, AllTicks, NothingLogged, RestartHelps, AllJobs, StoreTrouble, StoreEditedByHand])
         .plausible(&[Error, RestartFails, OnlyThisJob, MoreLoad])
         .unlikely_with(&[Spring, Quartz, Cron, Laravel, InShedLockTable, Advisory, InKubernetesLease])
-        .impossible_with(&[CronJob]),
+        .impossible_with(&[NeverRan, CronJob]),
     pattern("a-misfire-rule-dropped-the-tick")
         .typical(&[Quartz, Library, OneTick, SomeTicks, LoggedMissed])
         .plausible(&[SeveralInARow, OtherJob, NothingLogged, Deployed, Outage, NoChange, Asleep, MoreLoad])
@@ -100,12 +105,12 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             OneReplica,
             SharedName,
         ])
-        .impossible_with(&[Advisory, NoLock]),
+        .impossible_with(&[NoExpiry, NeverRan, Advisory, NoLock]),
     // The lock is kept on purpose after each run, but for too long.
     pattern("the-lease-is-far-longer-than-the-period")
         .typical(&[SomeTicks, LoggedLocked, OnlyThisJob, ExpiryFixed, OneReplica])
         .plausible(&[SeveralInARow, NothingLogged, ConfigChanged, NoChange])
-        .impossible_with(&[Advisory, NoLock]),
+        .impossible_with(&[NoExpiry, NeverRan, Advisory, NoLock]),
     pattern("the-lock-never-expires")
         .typical(&[AllTicks, LoggedLocked, RestartFails, OnlyThisJob, Crashed, NoExpiry, DeadHolder, ErrorThenLocked])
         .plausible(&[
@@ -121,22 +126,23 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             SharedName,
             StoreEditedByHand,
         ])
-        .unlikely_with(&[InShedLockTable, InKubernetesLease, NoLock]),
+        .unlikely_with(&[InShedLockTable, InKubernetesLease])
+        .impossible_with(&[NoLock, ExpiryMoves, ExpiryFixed]),
     // The scheduler's own mark is left behind, such as a blocked trigger.
     pattern("the-lock-never-expires")
         .requires(&[Quartz, Hangfire, Queue])
         .typical(&[Quartz, AllTicks, NothingLogged, OnlyThisJob, NoExpiry])
-        .plausible(&[Unfinished, Error, LoggedLocked, Deployed, Crashed, StoreTrouble, NoChange, ErrorThenLocked]),
+        .plausible(&[Unfinished, Error, LoggedLocked, Deployed, Crashed, StoreTrouble, NoChange, ErrorThenLocked])
+        .impossible_with(&[NoLock, ExpiryMoves, ExpiryFixed]),
     pattern("the-interval-starts-again-with-the-pod")
         .typical(&[NeverRan, NothingLogged, RestartFails, OnlyThisJob, Deployed])
         .plausible(&[OneTick, SomeTicks, SeveralInARow, AllTicks, NoChange])
         .unlikely_with(&[Cron, Laravel])
         .impossible_with(&[CronJob]),
-    pattern("the-clocks-went-forward").typical(&[OneTick, NothingLogged, ClocksChanged]).plausible(&[
-        SomeTicks,
-        SeveralInARow,
-        LoggedMissed,
-    ]),
+    pattern("the-clocks-went-forward")
+        .typical(&[OneTick, NothingLogged, ClocksChanged])
+        .plausible(&[SomeTicks, SeveralInARow, LoggedMissed])
+        .impossible_with(&[NeverRan]),
     pattern("the-scheduler-cannot-start-the-command")
         .typical(&[Cron, CronJob, NeverRan, Error, NothingLogged, PodFailed, RestartFails])
         .plausible(&[AllTicks, Deployed, ConfigChanged, NoChange, Asleep])
@@ -152,7 +158,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
     pattern("the-locks-row-is-missing")
         .requires(&[InShedLockTable])
         .typical(&[Spring, AllTicks, LoggedLocked, RestartHelps, InShedLockTable, NotFound, StoreEditedByHand])
-        .plausible(&[NothingLogged, StoreTrouble, NoChange]),
+        .plausible(&[NothingLogged, StoreTrouble, NoChange])
+        .impossible_with(&[NeverRan]),
     // Its loop has died or is stuck.
     pattern("the-scheduler-has-stopped-or-this-version-has-a-bug")
         .typical(&[AllTicks, NothingLogged, RestartHelps, AllJobs])
@@ -188,7 +195,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .requires(&[Advisory, OtherStore])
         .typical(&[SomeTicks, SeveralInARow, LoggedLocked, RestartHelps, OnlyThisJob, Advisory, NoExpiry, OneReplica])
         .plausible(&[AllTicks, NothingLogged, RestartFails, ErrorThenLocked])
-        .unlikely_with(&[OtherStore]),
+        .unlikely_with(&[OtherStore])
+        .impossible_with(&[NeverRan]),
     pattern("a-living-holder-renews-the-lock-for-ever")
         .typical(&[
             AllTicks,
@@ -202,8 +210,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             Crashed,
         ])
         .plausible(&[SomeTicks, SeveralInARow, Unfinished, NothingLogged, AllJobs, StoreTrouble, NoChange, Error])
-        .impossible_with(&[Advisory, NoLock]),
-    // The lock elects the scheduler's leader, so its users may not know of it.
+        .impossible_with(&[NoExpiry, DeadHolder, NeverRan, Advisory, NoLock]),
+    // The lock elects the scheduler's leader.
     pattern("another-application-or-environment-holds-the-lock")
         .typical(&[
             Queue,
@@ -218,7 +226,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             UnknownHolder,
         ])
         .plausible(&[SomeTicks, SeveralInARow, LoggedLocked, RestartHelps, Deployed, NoChange])
-        .unlikely_with(&[CronJob, Cron]),
+        .unlikely_with(&[CronJob, Cron])
+        .impossible_with(&[NoLock]),
     // The lock guards one job.
     pattern("another-application-or-environment-holds-the-lock")
         .typical(&[
@@ -243,6 +252,11 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             NotFound,
         ])
         .impossible_with(&[NoLock]),
+    pattern("the-leader-does-not-have-the-schedule")
+        .typical(&[Queue, AllTicks, SeveralInARow, NothingLogged, AllJobs, ExpiryMoves, OneReplica, Deployed])
+        .plausible(&[SomeTicks, NeverRan, ReplicasAdded, ConfigChanged, NoChange, UnknownHolder])
+        .unlikely_with(&[Spring, CronJob, Cron, Laravel, InShedLockTable])
+        .impossible_with(&[NoLock, DeadHolder]),
     pattern("the-leader-stepped-down-and-nobody-stands-again")
         .typical(&[AllTicks, LostLeadership, RestartHelps, AllJobs, StoreTrouble, InKubernetesLease, Free])
         .plausible(&[
@@ -276,5 +290,6 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             ReplicasAdded,
             NoChange,
             Asleep,
-        ]),
+        ])
+        .impossible_with(&[NeverRan]),
 ];

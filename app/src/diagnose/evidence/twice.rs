@@ -9,12 +9,13 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
     pattern("nothing-keeps-the-schedulers-apart")
         .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, NoLock])
         .plausible(&[SecondsApart, Sometimes, Finished, NoChange, Deployed, NotTaken, SeveralLocks])
-        .unlikely_with(&[CronJob, InRedis, InShedLockTable, Advisory, InKubernetesLease, OtherStore]),
+        .unlikely_with(&[CronJob, PollsRows, InRedis, InShedLockTable, Advisory, InKubernetesLease, OtherStore]),
     // One process has registered the job twice.
     pattern("nothing-keeps-the-schedulers-apart")
         .typical(&[SameProcess, Together, Always, NoLock])
         .plausible(&[SecondsApart, StillRunning, Finished, NoChange, Deployed])
-        .unlikely_with(&[CronJob, InRedis, InShedLockTable, Advisory, InKubernetesLease]),
+        .unlikely_with(&[CronJob, InRedis, InShedLockTable, Advisory, InKubernetesLease])
+        .impossible_with(&[OtherProcess]),
     pattern("the-lock-is-not-in-effect")
         .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, NotTaken, SeveralLocks])
         .plausible(&[
@@ -31,7 +32,13 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
     pattern("a-timer-is-late-or-the-clocks-disagree")
         .typical(&[OtherProcess, Together, SecondsApart, Sometimes, Finished])
         .plausible(&[MinutesApart, Always, Once, ReplicasAdded, NoChange, HeldThroughout, NotTaken, MoreLoad])
-        .unlikely_with(&[CronJob, NoLock]),
+        .unlikely_with(&[CronJob])
+        .impossible_with(&[SameProcess, NoLock]),
+    pattern("the-lock-does-not-cover-the-job")
+        .typical(&[Library, OtherProcess, Together, Always, StillRunning, HeldThroughout, OneReplica])
+        .plausible(&[SecondsApart, Finished, ReplicasAdded, Deployed, NoChange, NotTaken, DeadHolder])
+        .unlikely_with(&[Spring, Quartz, CronJob, Cron, Laravel, Hangfire, InShedLockTable])
+        .impossible_with(&[SameProcess, NoLock]),
     pattern("the-schedule-does-not-mean-what-you-think")
         .typical(&[SameProcess, SecondsApart, MinutesApart, Always, Finished])
         .plausible(&[
@@ -94,7 +101,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             StoreTrouble,
             NotTaken,
         ])
-        .unlikely_with(&[Advisory, NoLock]),
+        .unlikely_with(&[Advisory])
+        .impossible_with(&[NoLock]),
     // The lease is a queue's visibility timeout, which few users think of as a lock.
     pattern("the-job-outlasts-its-lease")
         .requires(&[Queue, Hangfire, Laravel, Quartz])
@@ -114,18 +122,19 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
     pattern("the-timer-woke-early")
         .typical(&[Library, OwnCode, SameProcess, Together, Sometimes, Finished])
         .plausible(&[SecondsApart, Always, Once, StillRunning])
-        .unlikely_with(&[CronJob, Cron]),
+        .unlikely_with(&[CronJob, Cron])
+        .impossible_with(&[OtherProcess]),
     // Two groups each hold their own election.
     pattern("there-are-two-leaders")
         .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, InKubernetesLease, SeveralLocks])
         .plausible(&[SecondsApart, Finished, Deployed, NoChange, HeldThroughout, OneReplica, UnknownHolder])
         .unlikely_with(&[Quartz])
-        .impossible_with(&[NoLock]),
+        .impossible_with(&[SameProcess, NoLock]),
     // The old leader has not stopped its timers.
     pattern("there-are-two-leaders")
         .typical(&[OtherProcess, Together, StoreTrouble, Outage, InKubernetesLease, HeldThroughout, OneReplica])
         .plausible(&[SecondsApart, StillRunning, Slow, Finished, Deployed, NoChange, HolderChanges, MoreLoad])
-        .impossible_with(&[NoLock]),
+        .impossible_with(&[SameProcess, NoLock]),
     pattern("the-lock-was-cleared-with-the-cache")
         .requires(&[InRedis, OtherStore])
         .typical(&[OtherProcess, Sometimes, Once, StillRunning, StoreTrouble, InRedis, EndsEarly, StoreEditedByHand])
@@ -170,10 +179,11 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .typical(&[OtherProcess, HoursApart, Always, Finished])
         .plausible(&[ReplicasAdded, Deployed, NoChange]),
     pattern("each-replica-counts-its-own-interval")
-        .typical(&[Spring, OtherProcess, SecondsApart, MinutesApart, Always, Finished])
+        .requires(&[ByInterval])
+        .typical(&[ByInterval, OtherProcess, SecondsApart, MinutesApart, Always, Finished])
         .plausible(&[HoursApart, Sometimes, ReplicasAdded, Deployed, NoChange])
         .unlikely_with(&[Cron, Laravel])
-        .impossible_with(&[CronJob]),
+        .impossible_with(&[SameProcess, CronJob]),
     pattern("the-next-tick-began-before-the-last-had-ended")
         .typical(&[PeriodApart, Sometimes, Slow, StillRunning, NoLock, MoreLoad, NoChange])
         .plausible(&[
@@ -187,7 +197,12 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             EndsEarly,
             Deployed,
             ConfigChanged,
-        ]),
+        ])
+        .impossible_with(&[Finished]),
+    pattern("two-runs-read-the-same-rows")
+        .requires(&[PollsRows])
+        .typical(&[PollsRows, OtherProcess, Together, SecondsApart, Sometimes, StillRunning, ReplicasAdded, NoLock])
+        .plausible(&[SameProcess, PeriodApart, Always, Once, Slow, Finished, MoreLoad, NoChange, Deployed, NotTaken]),
     pattern("an-old-schedule-is-still-stored")
         .typical(&[Quartz, Queue, Hangfire, Together, Always, ConfigChanged])
         .plausible(&[
@@ -204,7 +219,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
     pattern("a-cronjob-started-a-second-pod")
         .requires(&[CronJob])
         .typical(&[CronJob, OtherProcess, Sometimes, Once, Failed, Crashed])
-        .plausible(&[Always, StillRunning, Slow, Finished, Deployed, Outage, NoChange, MoreLoad]),
+        .plausible(&[Always, StillRunning, Slow, Finished, Deployed, Outage, NoChange, MoreLoad])
+        .impossible_with(&[SameProcess]),
     pattern("the-lease-is-far-shorter-than-you-meant")
         .typical(&[OtherProcess, Together, SecondsApart, Always, StillRunning, ConfigChanged, EndsEarly, NotTaken])
         .plausible(&[Sometimes, Finished, Deployed, ReplicasAdded, NoChange, HolderChanges, ExpiredWhenTaken])
@@ -219,8 +235,9 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .plausible(&[Together, PeriodApart, Always, NotTaken])
         .unlikely_with(&[Advisory])
         .impossible_with(&[NoLock]),
-    // A replica releases after its own lease has run out.
+    // A replica releases after its own lease has run out. That needs a short lease first, which is the commoner cause.
     pattern("a-replica-released-anothers-lock")
+        .rare()
         .typical(&[OtherProcess, Sometimes, Slow, EndsEarly, HolderChanges])
         .plausible(&[SecondsApart, MinutesApart, PeriodApart, Once, StillRunning, StoreTrouble, MoreLoad, NoChange])
         .unlikely_with(&[Advisory])
