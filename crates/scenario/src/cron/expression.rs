@@ -47,7 +47,8 @@ impl Expression {
             return Err(InvalidSchedule::FieldCount { dialect: Dialect::Kubernetes, found });
         }
 
-        let fields = split_into_six_fields(text)?;
+        let text = text.replace('?', "*");
+        let fields = split_into_six_fields(&text)?;
         if let Some(index) = (1..fields.len()).find(|index| !is_cron_job_field(fields[*index], *index)) {
             let (field, values) = FIELDS[index];
             let values = if index == 5 { "0 to 6 or sun to sat" } else { values };
@@ -55,7 +56,7 @@ impl Expression {
             return Err(InvalidSchedule::DialectField { dialect: Dialect::Kubernetes, text, field, values });
         }
 
-        let is_any = |field: &str| field.split(',').any(|item| matches!(item, "*" | "?" | "*/1" | "?/1"));
+        let is_any = |field: &str| field.split(',').any(|item| matches!(item, "*" | "*/1"));
         Expression::of_fields(fields, is_any(fields[3]) || is_any(fields[5]), false)
     }
 
@@ -114,7 +115,7 @@ fn is_cron_job_field(field: &str, index: usize) -> bool {
     let is_value = |value: &str| {
         let names: &[&str] = if index == 5 { &WEEKDAYS } else { &MONTHS };
         let is_number = value.bytes().all(|byte| byte.is_ascii_digit()) && (index != 5 || value.parse::<u8>() != Ok(7));
-        is_number || matches!(value, "*" | "?") || names.iter().any(|name| name[..3].eq_ignore_ascii_case(value))
+        is_number || value == "*" || names.iter().any(|name| name[..3].eq_ignore_ascii_case(value))
     };
     field.split(',').all(|item| item.split('/').take(1).flat_map(|range| range.split('-')).all(is_value))
 }

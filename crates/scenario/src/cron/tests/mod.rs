@@ -359,7 +359,8 @@ proptest! {
         ms in -20_000_000..20_000_000_i64,
     ) {
         let now_ms = parse_time(&day).unwrap() + ms;
-        for dialect in Dialect::ALL {
+        // A CronJob has no seconds.
+        for dialect in Dialect::ALL.into_iter().filter(|dialect| *dialect != Dialect::Kubernetes) {
             let timetable = Timetable::in_dialect(&cron, "Europe/Berlin", dialect).unwrap();
             let last_ms = timetable.at_or_before(now_ms).unwrap();
             prop_assert!(last_ms <= now_ms && timetable.after(last_ms - 1) == Some(last_ms));

@@ -54,7 +54,7 @@ fn a_cronjob_follows_the_clock_and_fires_on_either_day() {
     assert_eq!(berlin("2027-03-28"), ["03-29 02:30 +02:00", "03-30 02:30 +02:00"]);
     assert_eq!(berlin("2027-10-31"), ["10-31 02:30 +02:00", "10-31 02:30 +01:00"]);
 
-    let either = times(Dialect::Kubernetes, "0 6 */10 * mon", "UTC", "2027-01-02", 2);
+    let either = times(Dialect::Kubernetes, "0 6 */10 ? mon", "UTC", "2027-01-02", 2);
     assert_eq!(either, ["01-04 06:00 +00:00", "01-11 06:00 +00:00"]);
     for cron in ["0 0 6 * * 1", "0 6 * * 7", "0 6 L * *", "0 6 * * mon#2", "0 6 * * monday"] {
         assert!(Timetable::in_dialect(cron, "UTC", Dialect::Kubernetes).is_err(), "{cron}");
