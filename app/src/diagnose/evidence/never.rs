@@ -148,8 +148,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .plausible(&[AllTicks, Deployed, ConfigChanged, NoChange, Asleep])
         .unlikely_with(&[Spring, Quartz, Queue, Hangfire, Library, OwnCode]),
     pattern("the-job-or-its-lock-was-never-set-up")
-        .typical(&[NeverRan, NothingLogged, RestartFails, NotFound])
-        .plausible(&[AllTicks, Error, Deployed, ConfigChanged, NoChange, Free, Asleep, StoreEditedByHand]),
+        .typical(&[NeverRan, NothingLogged, RestartFails, AllJobs, NotFound])
+        .plausible(&[AllTicks, OnlyThisJob, Error, Deployed, ConfigChanged, NoChange, Free, Asleep, StoreEditedByHand]),
     pattern("another-job-held-the-only-thread")
         .typical(&[Spring, SomeTicks, OtherJob])
         .plausible(&[OneTick, SeveralInARow, AllTicks, LoggedMissed, NothingLogged, RestartHelps])

@@ -30,8 +30,8 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         ])
         .impossible_with(&[NoLock]),
     pattern("a-timer-is-late-or-the-clocks-disagree")
-        .typical(&[OtherProcess, Together, SecondsApart, Sometimes, Finished])
-        .plausible(&[MinutesApart, Always, Once, ReplicasAdded, NoChange, HeldThroughout, NotTaken, MoreLoad])
+        .typical(&[OtherProcess, Together, SecondsApart, Always, Sometimes, Finished])
+        .plausible(&[MinutesApart, Once, ReplicasAdded, NoChange, HeldThroughout, NotTaken, MoreLoad])
         .unlikely_with(&[CronJob])
         .impossible_with(&[SameProcess, NoLock]),
     pattern("the-lock-does-not-cover-the-job")
@@ -256,7 +256,7 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .plausible(&[SameProcess, SecondsApart, Sometimes, Finished, ReplicasAdded, Deployed, NoChange])
         .impossible_with(&[Advisory, NoLock, NoName]),
     pattern("the-lease-had-already-ended-when-it-was-taken")
-        .typical(&[OtherProcess, Together, SecondsApart, Always, StillRunning, InShedLockTable, ExpiredWhenTaken])
+        .typical(&[OtherProcess, Together, SecondsApart, Always, StillRunning, ExpiredWhenTaken])
         .plausible(&[MinutesApart, Sometimes, Finished, NotTaken, HolderChanges])
         .impossible_with(&[InRedis, InKubernetesLease, Advisory, NoLock]),
 ];
