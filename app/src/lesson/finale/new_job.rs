@@ -13,6 +13,9 @@ use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
 
+const METHOD: &str = "Two replicas and two of the ticks are enough to see whether the work can be shared. The test \
+    leaves out your retry, because a tick that is retried later is too late here.";
+
 #[island]
 pub(crate) fn NewJobView(page: NewJobPage) -> impl IntoView {
     let NewJobPage { steps, story, progress, .. } = page.clone();
@@ -28,10 +31,8 @@ pub(crate) fn NewJobView(page: NewJobPage) -> impl IntoView {
         None => None,
     };
     let run = memo(move || page.read().progress.run.clone());
-    let picture = move || match run.get() {
-        Some(run) => timeline::fetched(format!("/api/runs/{run}/timeline"), Some(format!("/runs/{run}"))),
-        None => view! { <p class="muted">"The test fires two of the ticks, and their timeline appears here."</p> }
-            .into_any(),
+    let picture = move || {
+        run.get().map(|run| timeline::fetched(format!("/api/runs/{run}/timeline"), Some(format!("/runs/{run}"))))
     };
     let hint = memo(move || page.read().hint.clone());
     let hint =
@@ -54,6 +55,7 @@ pub(crate) fn NewJobView(page: NewJobPage) -> impl IntoView {
                     <button class=move || if has_passed.get() { "btn" } else { "btn btn-main" }><Icon name="play" />"Run it"</button>
                     {reactive(chip)}
                 </div>
+                <p class="ink2">{METHOD}</p>
                 {reactive(picture)}
             </section>
             <section class="panel fix-review">

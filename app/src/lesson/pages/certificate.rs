@@ -18,7 +18,7 @@ const TAKEAWAYS: [&str; STEPS.len()] = [
     "A lock keeps replicas apart while it is held. It doesn’t remember that a tick was paid.",
     "Mutual exclusion needs one atomic step. If you check first and write afterwards, both replicas can get into the \
      critical section.",
-    "A timeout is neither a yes nor a no. The lock may be yours, and the payment may have arrived.",
+    "A timeout is neither a yes nor a no. Your command may have arrived, and the lock may be yours.",
     "A lease frees the lock of a dead holder, but a holder that was only paused can wake up and still pay.",
     "A claim pays at most once, and a lease with a retry at least once. Five nodes change neither.",
     "A test of a lock has to force the bad order of events, and then count the payments.",

@@ -42,7 +42,7 @@ pub const GUESSED_CELLS: [(&str, Incident); 3] = [
 ];
 
 pub const WITH_RETRY: &str =
-    "Look at the partition: every lease lets B in and pays twice, and the row lock waits for A, alive or not.";
+    "Look at the partition: every lease lets B in and pays twice, and the row lock keeps B waiting, even for a dead A.";
 pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. It pays twice less often, and loses ticks instead.";
 pub const CAPTION: &str = "Unlike in its scene, the row lock here ends after 30 idle minutes. In a failover, the \
@@ -77,7 +77,7 @@ pub const LOCKS: [LockTradeoffs; 6] = [
         caveats: &[(Incident::NetworkPartition, "A can’t write “sending”")],
         retry_caveats: &[
             (Incident::CrashBeforePaying, "A had written “sending”"),
-            (Incident::NetworkPartition, "unless A dies in “sending”"),
+            (Incident::NetworkPartition, "never, if A dies in “sending”"),
         ],
     },
     LockTradeoffs {

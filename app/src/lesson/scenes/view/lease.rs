@@ -125,9 +125,10 @@ fn story(
         (Some(true), ..) => advice(
             "You did it: Expired and Running at once. So B got in, and the tick was paid twice. That breaks safety. Now try a longer lease.",
         ),
-        (_, Some(true), _) => advice(
-            "That lease covers the slow job, but B had to wait too long after the crash. That costs liveness. Try a shorter one.",
-        ),
+        (_, Some(true), _) => advice(&format!(
+            "That lease covers the slow job, but after the crash B waited over {TAKEOVER_MINUTES} minutes. That’s too \
+             long, and costs liveness. Try a shorter one."
+        )),
         _ => intro(state),
     };
     rebuilt(move || state.player.last() > 0, draw)

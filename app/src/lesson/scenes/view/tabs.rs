@@ -1,7 +1,6 @@
 //! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end, and so are
 //! the openers, for a learner who wants to see one again.
 
-use film::SceneResult;
 use leptos::prelude::*;
 
 use super::{explanation, scene_state};
@@ -9,7 +8,6 @@ use crate::lesson::scenes::data::{LearnerState, RelatedExercise, SceneData};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::badges::capitalized;
 use crate::ui::icons::Icon;
-use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
 
 const MENU_ID: &str = "extras";
@@ -113,11 +111,6 @@ fn status(scene: &SceneData, learner: &LearnerState, phase: Option<ScenePhase>) 
     let is_complete = learner.is_complete(scene);
     let result = scene.runs.first().and_then(|run| learner.results.get(&run.script)).map(|stored| &stored.result);
     let only_result = result.filter(|_| scene.runs.len() == 1 && !scene.is_hands_on());
-    let icon = match only_result {
-        Some(SceneResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),
-        Some(SceneResult { is_harm: true, .. }) => "oct",
-        _ => "check",
-    };
     let text = match (phase, only_result) {
         _ if !scene.subtitle.is_empty() => scene.subtitle.clone(),
         (_, Some(result)) if is_complete => capitalized(&result.words),
@@ -131,5 +124,5 @@ fn status(scene: &SceneData, learner: &LearnerState, phase: Option<ScenePhase>) 
         _ if scene.activity.is_some() => "Not done yet".to_owned(),
         _ => "Not run yet".to_owned(),
     };
-    (is_complete.then_some(icon), text)
+    (is_complete.then_some("check"), text)
 }
