@@ -414,7 +414,7 @@ static LOCK: QuestionText = QuestionText {
             OtherStore,
             "other",
             "Somewhere else",
-            "Quartz’s or Hangfire’s database, Laravel’s cache, a “last run” column, a file, etcd",
+            "Quartz’s or Hangfire’s database, Laravel’s cache, a “last run” column, a file, or a leader that etcd or your platform names",
         ),
         choice(NoLock, "none", "There is none", "Neither our code nor the scheduler takes one"),
     ],

@@ -299,7 +299,7 @@ const RULED_OUT: [(Symptom, Answer, &str); 15] = [
         Symptom::Twice,
         NoLock,
         "the-lock-is-not the-lock-does-not a-timer-is-late taking-the-lock there-are-two-leaders \
-        the-lock-was a-standby the-lease- a-replica-released the-lock-ended all-replicas-use",
+        the-lock-was a-standby the-lease- a-replica-released the-lock-ended all-replicas-use each-replica-counts",
     ),
     (Symptom::Twice, SameProcess, "a-timer-is-late the-lock-does-not there-are-two each-replica-counts a-cronjob"),
     (Symptom::Twice, OtherProcess, "the-timer-woke-early"),

@@ -40,6 +40,7 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
             NotFound,
             MoreLoad,
         ])
+        .unlikely_with(&[Cron])
         .impossible_with(&[NeverRan]),
     // The job logs too little to show that it has not ended, and it blocks the only thread.
     pattern("an-earlier-run-hangs")

@@ -183,7 +183,7 @@ pub(super) const PATTERNS: &[AnswerPattern] = &[
         .typical(&[ByInterval, OtherProcess, SecondsApart, MinutesApart, Always, Finished])
         .plausible(&[HoursApart, Sometimes, ReplicasAdded, Deployed, NoChange])
         .unlikely_with(&[Cron, Laravel])
-        .impossible_with(&[SameProcess, CronJob]),
+        .impossible_with(&[SameProcess, CronJob, NoLock]),
     pattern("the-next-tick-began-before-the-last-had-ended")
         .typical(&[PeriodApart, Sometimes, Slow, StillRunning, NoLock, MoreLoad, NoChange])
         .plausible(&[
