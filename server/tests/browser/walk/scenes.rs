@@ -100,6 +100,7 @@ async fn decide(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.wait_for_text(".seat .st-store", "silent for 10 min").await;
     let text = learner.script("return document.querySelector('.scene-layout > .stage').innerText").await.to_string();
     assert!(!["Redis", "Postgres", "renew"].iter().any(|word| text.contains(word)), "{text}");
+    assert!(text.contains("acquire"), "B's request is on its wire: {text}");
     learner.inspect(&name("stop"), true).await;
 
     learner.submit("choice", "no").await;

@@ -77,12 +77,14 @@ fn close_menu() {
 fn tab(state: SceneState, scene: SceneData) -> AnyView {
     let title = scene.title.clone();
     let opener = StoredValue::new(state.page(|page| page.opener_of(&scene.id).cloned()));
+    let is_route_stop = state.page(|page| page.shortcuts.iter().any(|shortcut| shortcut.from == scene.id));
     let scene = StoredValue::new(scene);
     let is_selected = move |scene: &SceneData| state.learner.read().scene == scene.id;
     let is_current = memo(move || is_selected(&scene.read_value()) || opener.read_value().iter().any(is_selected));
-    // The tab begins with its opener, until the learner has seen that.
+    // The tab begins with its opener, until the learner has seen that. The short route leaves openers out.
     let part = memo(move || {
-        let unseen_opener = opener.get_value().filter(|opener| !state.learner.read().is_complete(opener));
+        let unseen_opener =
+            opener.get_value().filter(|opener| !is_route_stop && !state.learner.read().is_complete(opener));
         unseen_opener.unwrap_or_else(|| scene.get_value())
     });
     let id = move || {
