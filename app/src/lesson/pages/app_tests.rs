@@ -60,5 +60,7 @@ fn row(app: &RecordedApp, trial: Trial, verdict: &AppVerdict) -> AnyView {
             .into_any(),
         false => view! { <span>{trial.title()}</span> }.into_any(),
     };
-    view! { <li>{title}<span class="answer">{result.view()}</span></li> }.into_any()
+    let note = if trial.loses_data() { ", not counted" } else { "" };
+    view! { <li><div>{title}<small>{trial.name()}{note}</small></div><span class="answer">{result.view()}</span></li> }
+        .into_any()
 }

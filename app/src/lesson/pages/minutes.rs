@@ -14,7 +14,7 @@ use crate::stage::player::step_ms;
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
 pub const TRADEOFF_WORDS: usize = 489;
 /// The words that a learner reads of step 7's two recorded tests. The server's test checks this number too.
-pub const APP_TEST_WORDS: usize = 190;
+pub const APP_TEST_WORDS: usize = 215;
 /// The short route leaves out the finale's last job.
 pub const OF_FINALE: u8 = finale::MINUTES + finale::new_job::MINUTES;
 /// The words on the button that leads on.

@@ -41,8 +41,7 @@ pub const GUESSED_CELLS: [(&str, Incident); 3] = [
     ("redlock", Incident::NetworkPartition),
 ];
 
-pub const WITH_RETRY: &str =
-    "Look at the partition: every lease lets B in and pays twice, and the row lock keeps B waiting, even for a dead A.";
+pub const WITH_RETRY: &str = "Look at the partition: every lease lets B in and pays twice, and the row lock keeps B out, even if A is dead, until its limit.";
 pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. It pays twice less often, and loses ticks instead.";
 pub const CAPTION: &str = "Unlike in its scene, the row lock here ends after 30 idle minutes. In a failover, the \

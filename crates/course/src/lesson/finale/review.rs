@@ -69,8 +69,8 @@ impl Review {
         let is_twice = |night| self.outcome(night) == Some(TickOutcome::Twice);
         match (self.is_won(), self.switches.has(Switch::Lock)) {
             (true, false) => {
-                "But both replicas do all the work every night, and everything depends on the bank checking keys. \
-                 That’s why a fixed job keeps its lock."
+                "But both replicas do all the work every night, as the count of jobs shows. A lock saves that work, \
+                 and keeps a job’s runs apart. Its price is a late payment after a fault."
             }
             (true, true) if self.repeats() > MAX_REPEATS => {
                 "The retry makes sure that the tick is paid, and the key makes a repeat harmless. B still repeats work \
