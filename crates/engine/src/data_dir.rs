@@ -4,7 +4,7 @@
 //!
 //! | in the data folder | content |
 //! |---|---|
-//! | `labs/<id>/` | one running lab: `lock`, `processes` (the processes that it started), its arenas |
+//! | `labs/<id>/` | one running lab: `lock`, `processes` (the processes that it started), its arenas, and their used clusters |
 //! | `templates/` | the Postgres clusters that arenas are copied from |
 //! | `control/` | the control plane's Postgres cluster |
 

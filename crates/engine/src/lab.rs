@@ -18,6 +18,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::arena::budget::{ConnectionBudget, Reservation};
+use crate::arena::embedded::EmbeddedConfig;
 use crate::arena::{self, Arena, ArenaConfig, StoreConfig};
 use crate::data_dir::{DataDir, LabFolder, PROCESSES};
 use crate::disk;
@@ -140,9 +141,11 @@ impl Lab {
         let warden = Warden::start(&aegis, &folder.path().join(PROCESSES)).await?;
         let stores = match (shared, programs) {
             (Some(shared), _) => StoreConfig::Shared(Box::new(shared)),
-            (None, Some(programs)) => private_stores(programs, &warden, user.as_ref(), &data_dir, &folder)
-                .await
-                .map_err(|error| error.or_full_disk(data_dir.root()))?,
+            (None, Some(programs)) => {
+                let stores = private_stores(programs, &warden, user.as_ref(), &data_dir, &folder).await;
+                let stores = stores.map_err(|error| error.or_full_disk(data_dir.root()))?;
+                StoreConfig::Embedded(EmbeddedConfig { used: Some(Arc::default()), ..stores })
+            }
             (None, None) => return Err(LabError::Lab("no stores were configured".to_owned())),
         };
         let max_arenas = match stores {
@@ -192,6 +195,7 @@ impl Lab {
             return Err(LabError::NotApplicable("a copy of a shared Postgres"));
         };
         stores.template = stores.template.continued_in(kept);
+        stores.used = None;
         let arena = join(self.spawn_arena(Arc::new(config))).await?;
         self.start(arena, BTreeMap::new(), Vec::new()).await
     }
@@ -201,8 +205,8 @@ impl Lab {
         let mut config = ArenaConfig { sandbox: Some(sandbox), ..ArenaConfig::clone(&self.arena_config) };
         if !self.has_private_stores() {
             let programs = (PostgresPrograms::find()?, programs::find_redis()?);
-            config.stores =
-                private_stores(programs, self.warden(), self.store_user(), &self.data_dir, &self.folder).await?;
+            let stores = private_stores(programs, self.warden(), self.store_user(), &self.data_dir, &self.folder);
+            config.stores = StoreConfig::Embedded(stores.await?);
         }
         let arena = join(self.spawn_arena(Arc::new(config))).await?;
         self.start(arena, BTreeMap::new(), vec![1]).await
@@ -391,7 +395,7 @@ async fn private_stores(
     user: Option<&User>,
     data_dir: &DataDir,
     folder: &LabFolder,
-) -> Result<StoreConfig, LabError> {
+) -> Result<EmbeddedConfig, LabError> {
     let launcher = cluster::PostgresLauncher {
         warden: warden.clone(),
         postgres: postgres.clone(),
@@ -399,7 +403,7 @@ async fn private_stores(
         limits: ResourceLimits::default(),
     };
     let template = template(&template::arena(), data_dir, folder, &launcher).await?;
-    Ok(StoreConfig::Embedded(arena::embedded::EmbeddedConfig { postgres, redis, template }))
+    Ok(EmbeddedConfig { postgres, redis, template, used: None })
 }
 
 async fn join(task: JoinHandle<Result<Arena, LabError>>) -> Result<Arena, LabError> {

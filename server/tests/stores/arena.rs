@@ -48,6 +48,39 @@ async fn an_arena_has_working_stores_and_leaves_nothing_when_closed() {
 }
 
 #[tokio::test]
+async fn an_arena_in_the_folder_of_an_earlier_one_has_none_of_its_data() {
+    const STATE: &str = "select (select count(*) from schedules) || ' ' || (to_regclass('mine') is null) || ' ' \
+        || (select count(*) from pg_database) || ' ' || current_setting('work_mem') || ' ' || nextval('audit_id_seq')";
+    let data = data_dir();
+    let lab = Lab::open(engine::lab::LabConfig { no_spare_arena: true, ..config(data.path()) }).await.unwrap();
+
+    let mut seen = Vec::new();
+    // The second arena ends with its changes still in the write-ahead log.
+    for last_statement in ["checkpoint", "select 1", "select 1"] {
+        let arena = lab.arena_with_nodes(&BTreeMap::new(), Vec::new()).await.unwrap();
+        let mut postgres = arena.connect_postgres().await.unwrap();
+        let state: String = sqlx::query_scalar(STATE).fetch_one(&mut postgres).await.unwrap();
+        let version_file = std::fs::metadata(arena.folder().join("postgres/PG_VERSION")).unwrap();
+        seen.push((state, std::os::unix::fs::MetadataExt::ctime_nsec(&version_file)));
+
+        for sql in [
+            "delete from schedules",
+            "create table mine as select 1",
+            "create database mine",
+            "alter system set work_mem = '5MB'",
+            last_statement,
+        ] {
+            sqlx::query(sql).execute(&mut postgres).await.unwrap();
+        }
+        arena.close().await;
+    }
+    lab.close().await;
+
+    assert_eq!(seen[0].0, "3 true 3 4MB 1");
+    assert_eq!(seen[1..], [seen[0].clone(), seen[0].clone()], "the same state, in the same files");
+}
+
+#[tokio::test]
 async fn replicas_have_only_the_rights_that_strategies_need() {
     let arena = common::OwnArena::open().await;
     let login = arena.postgres_login();

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use domain::ids::Endpoint;
@@ -19,6 +20,7 @@ use crate::protocol::control::PostgresLogin;
 use crate::stores::cluster::{self, Cluster, DATABASE, REPLICA_ROLE};
 use crate::stores::coordinators::programs::InstalledCoordinator;
 use crate::stores::coordinators::server::CoordinatorServer;
+use crate::stores::copies::UsedClusters;
 use crate::stores::programs::{InstalledProgram, PostgresPrograms};
 use crate::stores::redis_node::{self, RedisNode};
 use crate::stores::sockets::Sockets;
@@ -35,6 +37,8 @@ pub struct EmbeddedConfig {
     pub postgres: PostgresPrograms,
     pub redis: InstalledProgram,
     pub template: Template,
+    /// Earlier copies of this template. Without it, each arena copies all files.
+    pub used: Option<Arc<UsedClusters>>,
 }
 
 #[derive(Debug)]
@@ -47,6 +51,7 @@ pub(super) struct EmbeddedStores {
     zookeeper: OnceCell<ManagedStore>,
     redis: redis_node::RedisLauncher,
     folder: PathBuf,
+    used: Option<Arc<UsedClusters>>,
     /// Must be the last field: fields are dropped in order, and dropping `Sockets` removes the folder with the stores'
     /// sockets.
     sockets: Sockets,
@@ -101,6 +106,9 @@ impl EmbeddedStores {
         };
         let (template, user) = (stores.template.clone(), config.user.clone());
         let data = folder.join(POSTGRES);
+        if let Some(used) = &stores.used {
+            used.move_one(&data);
+        }
         let to = data.clone();
         let copied = tokio::task::spawn_blocking(move || template.copy(&to, user.as_ref())).await;
         copied.map_err(|error| LabError::Lab(error.to_string()))??;
@@ -131,6 +139,7 @@ impl EmbeddedStores {
             zookeeper,
             redis,
             folder: folder.to_owned(),
+            used: stores.used.clone(),
             sockets,
         })
     }
@@ -222,8 +231,14 @@ impl EmbeddedStores {
                 }
             }
         };
-        let postgres = async { log_error(self.postgres.close().await) };
-        tokio::join!(postgres, nodes);
+        let was_running = self.postgres.process().await.is_some();
+        let (closed, ()) = tokio::join!(self.postgres.close(), nodes);
+
+        // Only a Postgres that was shut down in order has surely stopped writing.
+        if let Some(used) = self.used.as_ref().filter(|_| was_running && closed.is_ok()) {
+            used.keep(&self.folder.join(POSTGRES), self.folder.with_extension("used"));
+        }
+        log_error(closed);
     }
 }
 

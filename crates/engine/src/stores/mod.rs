@@ -13,12 +13,14 @@
 //! | `scram` | hashes a cluster's password, so that a login is quick |
 //! | [`sockets`] | folders for Unix sockets, whose paths must be short |
 //! | [`template`] | the cluster that each arena's cluster is copied from |
+//! | [`copies`] | copies a cluster's files, and reuses those that a run has not changed |
 //! | [`reader`] | read-only access, for the statements of assertions |
 //! | [`coordinators`] | etcd and ZooKeeper: their programs, servers and clients |
 //! | [`redis_node`] | starts and stops a Redis node |
 
 pub mod cluster;
 pub mod coordinators;
+pub mod copies;
 pub mod fetched;
 mod install;
 pub mod memory;

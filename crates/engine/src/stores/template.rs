@@ -5,7 +5,6 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -17,6 +16,7 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgPool};
 
 use super::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
+use super::copies::copy_tree;
 use super::{StoreStartError, has_generated_name, private_folder, with_path, write_secret};
 use crate::bank;
 use crate::warden::User;
@@ -164,6 +164,7 @@ impl Template {
         Template { folder: folder.to_owned(), ..self.clone() }
     }
 
+    /// `to` may be an earlier copy, which then loses all that has happened to it.
     pub fn copy(&self, to: &Path, user: Option<&User>) -> Result<(), StoreStartError> {
         with_path(to, copy_tree(&self.folder.join("cluster"), to, user))
     }
@@ -243,29 +244,6 @@ fn template_name(recipe: &TemplateRecipe, version: &str) -> String {
     hash.update(recipe.format);
     recipe.sources.iter().for_each(|source| hash.update(source));
     format!("{}-{}", recipe.kind, hex::encode(&hash.finalize()[..8]))
-}
-
-pub fn copy_tree(from: &Path, to: &Path, user: Option<&User>) -> io::Result<()> {
-    fs::create_dir(to)?;
-    fs::set_permissions(to, fs::metadata(from)?.permissions())?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            copy_tree(&entry.path(), &target, user)?;
-        } else if entry.file_type()?.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(entry.path())?, &target)?;
-        } else if entry.file_type()?.is_file() {
-            fs::copy(entry.path(), &target)?;
-            if let Some(user) = user {
-                chown(&target, Some(user.uid), Some(user.gid))?;
-            }
-        }
-    }
-    if let Some(user) = user {
-        chown(to, Some(user.uid), Some(user.gid))?;
-    }
-    Ok(())
 }
 
 #[cfg(test)]

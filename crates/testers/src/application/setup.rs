@@ -16,7 +16,7 @@ use engine::run::ActionError;
 use engine::run::environment::Environment;
 use engine::run::log::Recorder;
 use engine::starts::StartPriority;
-use engine::stores::template::copy_tree;
+use engine::stores::copies::copy_tree;
 use engine::stores::{private_folder, with_path};
 use sqlx::{AssertSqlSafe, ConnectOptions};
 
