@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use self::check::SettingAdvice;
 use super::budget::ConnectionBudget;
 use crate::address;
+use crate::bank;
 use crate::error::LabError;
 use crate::link::Upstream;
 use crate::protocol::control::{PostgresLogin, RedisUser};
@@ -261,7 +262,9 @@ impl SharedStores {
         let (name, reader) = (&self.name, &self.reader);
         let mut admin = connect(&self.config.postgres).await?;
         sqlx::query(AssertSqlSafe(format!("create database {name}"))).execute(&mut admin).await?;
+        sqlx::query(AssertSqlSafe(format!("create database {name}_bank"))).execute(&mut admin).await?;
         admin.close().await?;
+        migrate(&bank::MIGRATIONS, bank::database_of(&self.postgres_options())).await?.close().await;
         let arena_pool = migrate(&ARENA, self.postgres_options()).await?;
         for sql in [
             format!("create role {name} login password '{}' in role {REPLICA_ROLE}", self.password),

@@ -32,7 +32,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-pub use tables::{MIGRATIONS, database_of, prepare};
+pub use tables::{MIGRATIONS, database_of};
 
 use settler::Settler;
 
@@ -60,8 +60,6 @@ pub enum BankError {
     Listen(#[source] std::io::Error),
     #[error("the bank's database failed: {0}")]
     Database(#[from] sqlx::Error),
-    #[error("the bank's database cannot be migrated: {0}")]
-    Migration(#[from] sqlx::migrate::MigrateError),
     #[error("the bank's database did not answer in time")]
     Timeout,
     #[error("epoch {0} is out of range")]
@@ -78,13 +76,13 @@ pub struct Bank {
 
 impl Bank {
     /// Starts a bank. `run_database` is the run's database, from which the bank reads the locks' epochs. The bank's own
-    /// database is created on the same server if it is missing. Each committed payment request is sent to `settled`.
+    /// database is on the same server, and has come with the arena. Each committed payment request is sent to `settled`.
     pub async fn start(
         run_database: PgConnectOptions,
         guards: &[Guard],
         settled: mpsc::UnboundedSender<SettledPayment>,
     ) -> Result<Bank, BankError> {
-        let bank_database = Box::pin(prepare(&run_database)).await?;
+        let bank_database = database_of(&run_database);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(BankError::Listen)?;
         let address = listener.local_addr().map_err(BankError::Listen)?;
         let (closing, tasks) = (CancellationToken::new(), TaskTracker::new());

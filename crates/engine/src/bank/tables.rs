@@ -3,57 +3,23 @@
 //! same slot.
 
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use domain::event::EffectAnswer;
 use domain::guard::{Guard, SinkState};
 use domain::ids::{Slot, Token};
 use sqlx::migrate::Migrator;
-use sqlx::postgres::{PgConnectOptions, PgPoolOptions, PgRow};
-use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection, Row};
-use tokio::time::timeout;
+use sqlx::postgres::{PgConnectOptions, PgRow};
+use sqlx::{PgConnection, Row};
 
 use super::BankError;
 use crate::protocol::bank::{Settlement, SettlementRecord};
 
 pub static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| crate::migrations::embedded("bank"));
 
-const PREPARE_TIMEOUT: Duration = Duration::from_secs(20);
-
 /// Returns the connection options for the bank's database: the run's database name plus `_bank`, on the same server.
 pub fn database_of(run_database: &PgConnectOptions) -> PgConnectOptions {
     let name = format!("{}_bank", run_database.get_database().unwrap_or("aegis"));
     run_database.clone().database(&name).application_name("bank")
-}
-
-/// Creates the bank's database and tables if they are missing, and returns the connection options. This takes only
-/// milliseconds if the Postgres template cluster already contained them.
-pub async fn prepare(run_database: &PgConnectOptions) -> Result<PgConnectOptions, BankError> {
-    let bank_database = database_of(run_database);
-    match timeout(PREPARE_TIMEOUT, create(run_database, &bank_database)).await {
-        Ok(created) => created.map(|()| bank_database),
-        Err(_) => Err(BankError::Timeout),
-    }
-}
-
-async fn create(run_database: &PgConnectOptions, bank_database: &PgConnectOptions) -> Result<(), BankError> {
-    let name = bank_database.get_database().unwrap_or_default();
-    let mut run_connection = run_database.connect().await?;
-    let exists: bool = sqlx::query_scalar("select exists (select from pg_database where datname = $1)")
-        .bind(name)
-        .fetch_one(&mut run_connection)
-        .await?;
-    if !exists {
-        // `AssertSqlSafe` is correct because the name is quoted.
-        let create = format!("create database \"{}\"", name.replace('"', "\"\""));
-        sqlx::query(AssertSqlSafe(create)).execute(&mut run_connection).await?;
-    }
-    run_connection.close().await?;
-    // Use a pool, because the future of a migration on a borrowed connection is not `Send`.
-    let pool = PgPoolOptions::new().max_connections(1).connect_with(bank_database.clone()).await?;
-    MIGRATIONS.run(&pool).await?;
-    pool.close().await;
-    Ok(())
 }
 
 pub(super) async fn delete_all(connection: &mut PgConnection) -> Result<(), BankError> {
