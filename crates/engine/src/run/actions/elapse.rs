@@ -15,17 +15,19 @@ use crate::run::{coordinators, keys, lockstep, outsider};
 
 /// Generates one `update` per strategy table that moves its timestamps back by `$1` milliseconds. Key columns,
 /// `fire_at`, the catalog, `audit` and `ledger` are left unchanged.
+///
+/// This reads Postgres's own catalog, because a new session takes long to plan a query on `information_schema`.
 pub(super) const GENERATE_SHIFT_SQL: &str = "\
-select format('update %I set %s', c.table_name,
-              string_agg(format('%1$I = %1$I - interval ''1 millisecond'' * $1', c.column_name), ', '))
-  from information_schema.columns c
- where c.table_schema = 'public' and c.data_type = 'timestamp with time zone' and c.is_updatable = 'YES'
-   and c.table_name not in ('schedules', 'audit', 'ledger', '_sqlx_migrations')
-   and c.column_name <> 'fire_at'
+select format('update %I set %s', t.relname,
+              string_agg(format('%1$I = %1$I - interval ''1 millisecond'' * $1', c.attname), ', ' order by c.attnum))
+  from pg_class t join pg_attribute c on c.attrelid = t.oid
+ where t.relnamespace = 'public'::regnamespace and t.relkind in ('r', 'p') and c.atttypid = 'timestamptz'::regtype
+   and t.relname not in ('schedules', 'audit', 'ledger', '_sqlx_migrations')
+   and c.attname <> 'fire_at'
    and not exists (
-       select from information_schema.key_column_usage k
-        where k.table_schema = c.table_schema and k.table_name = c.table_name and k.column_name = c.column_name)
- group by c.table_name order by c.table_name";
+       select from pg_constraint k
+        where k.conrelid = t.oid and k.contype in ('p', 'u', 'f') and c.attnum = any(k.conkey))
+ group by t.relname order by t.relname";
 
 pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
     env.check(&Action::Elapse { ms })?;
