@@ -3,16 +3,16 @@
 //! played again for the next learner.
 //!
 //! Each tab of a learner waits for one set of runs. A newer request cancels the runs that nobody else waits for.
+//! Runs play in the order in which they were asked for. If learners took turns run by run, all would wait until the end.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::Tutor;
-use crate::fair_queue::FairQueue;
 
 /// No more runs may wait or play. That is four for each of 64 learners.
 const MAX_UNFINISHED_RUNS: usize = 256;
@@ -37,7 +37,7 @@ pub(super) struct Tab {
 #[derive(Clone)]
 pub(super) struct SharedRuns<K, V> {
     tutor: Tutor,
-    permits: FairQueue,
+    permits: Arc<Semaphore>,
     runs: Arc<Mutex<Runs<K, V>>>,
     run_ended: watch::Sender<()>,
 }
@@ -62,7 +62,7 @@ impl<K: Clone + PartialEq + Send + Sync + 'static, V: Clone + Send + 'static> Sh
     /// Plays up to `permits` runs at a time.
     pub fn new(tutor: Tutor, permits: usize) -> SharedRuns<K, V> {
         let runs = Arc::new(Mutex::new(Runs::new()));
-        SharedRuns { tutor, permits: FairQueue::new(permits), runs, run_ended: watch::Sender::new(()) }
+        SharedRuns { tutor, permits: Arc::new(Semaphore::new(permits)), runs, run_ended: watch::Sender::new(()) }
     }
 
     /// Replaces what the tab waits for, and starts the runs that are new. `play` gets a key's index. Returns how many
@@ -77,7 +77,7 @@ impl<K: Clone + PartialEq + Send + Sync + 'static, V: Clone + Send + 'static> Sh
 
         for (index, cancel) in &started {
             let run = Box::pin(play(*index, cancel.clone()));
-            let in_turn = self.clone().play_in_turn(tab.learner.clone(), keys[*index].clone(), run, cancel.clone());
+            let in_turn = self.clone().play_in_turn(keys[*index].clone(), run, cancel.clone());
             self.tutor.0.tasks.spawn(in_turn);
         }
         Ok(started.len())
@@ -120,14 +120,8 @@ impl<K: Clone + PartialEq + Send + Sync + 'static, V: Clone + Send + 'static> Sh
         self.run_ended.subscribe()
     }
 
-    async fn play_in_turn(
-        self,
-        learner: String,
-        key: K,
-        run: impl Future<Output = SharedOutcome<V>>,
-        cancel: CancellationToken,
-    ) {
-        let Some(_permit) = cancel.run_until_cancelled(self.permits.take(&learner)).await else { return };
+    async fn play_in_turn(self, key: K, run: impl Future<Output = SharedOutcome<V>>, cancel: CancellationToken) {
+        let Some(_permit) = cancel.run_until_cancelled(self.permits.acquire()).await else { return };
         let outcome = run.await;
 
         let mut runs = self.runs.lock();

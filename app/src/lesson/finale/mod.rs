@@ -61,7 +61,7 @@ impl FinalePage {
 }
 
 fn poll(nights: &[NightLine]) -> Option<Poll> {
-    nights.iter().any(|line| line.status == NightStatus::Running).then_some(Poll { after_ms: 400.0, form: None })
+    nights.iter().any(|line| line.status == NightStatus::Running).then_some(Poll { after_ms: 150.0, form: None })
 }
 
 fn chip(status: &NightStatus) -> AnyView {

@@ -47,8 +47,9 @@ pub(super) enum NightsPage {
 
 impl Nights {
     pub(super) fn new(tutor: Tutor) -> Nights {
-        // The other nights wait here and not among the starts, so that they stay behind clicks and can be cancelled.
-        Nights { shared: SharedRuns::new(tutor.clone(), starts_at_once() - 1), tutor }
+        // A night mostly waits for its jobs, so those of one setting play side by side. The other nights wait here and not
+        // among the starts, so that they stay behind clicks and can be cancelled.
+        Nights { shared: SharedRuns::new(tutor.clone(), starts_at_once().max(NIGHTS.len())), tutor }
     }
 
     /// Starts those nights of a setting that are neither stored nor under way.
