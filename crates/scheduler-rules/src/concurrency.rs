@@ -4,6 +4,8 @@
 use std::fmt;
 use std::num::NonZeroUsize;
 
+use domain::application::Trial;
+
 use crate::start::{MeasuredStart, UP_AFTER_MS, UpSignal};
 use crate::wording::seconds;
 
@@ -62,6 +64,14 @@ pub struct Concurrency {
 pub struct RunEstimate {
     pub ms: i64,
     pub restarts: u32,
+    /// See [`is_long`].
+    pub is_long: bool,
+}
+
+/// Each strike of these faults outlasts the application's locks, so their runs decide when the test ends. They start no
+/// replica again, and mostly wait for the end of an outage.
+pub fn is_long(trial: Trial) -> bool {
+    matches!(trial, Trial::Pause | Trial::Cut)
 }
 
 impl Concurrency {
@@ -88,6 +98,11 @@ impl Concurrency {
     /// end.
     pub fn runs_in_batches(&self) -> bool {
         self.needs.cpu_ms >= STARVING_START_CPU_MS
+    }
+
+    /// Whether long runs are judged while a batch still starts. Heavy starts would keep their replicas from a core.
+    pub fn lets_long_runs_go_ahead(&self) -> bool {
+        self.needs.cpu_ms <= HEAVY_START_CPU_MS
     }
 
     /// The share of the CPU that a run reserves while it starts its stores and all replicas.
@@ -126,7 +141,12 @@ impl Concurrency {
                 let restarts: i64 = batch.iter().map(|run| i64::from(run.restarts)).sum();
                 start_ms * batch.len() as i64 + batch[0].ms + restart_ms * restarts / 2
             };
-            return Forecast { concurrency: *self, runs: runs.len(), ms: runs.chunks(self.jobs).map(batch_ms).sum() };
+            let go_ahead = self.lets_long_runs_go_ahead() && self.jobs >= runs.len();
+            let (ahead, batched): (Vec<RunEstimate>, Vec<RunEstimate>) =
+                runs.iter().partition(|run| go_ahead && run.is_long);
+            let batches_ms: i64 = batched.chunks(self.jobs).map(batch_ms).sum();
+            let ahead_ms = ahead.chunks(self.jobs).map(batch_ms).sum();
+            return Forecast { concurrency: *self, runs: runs.len(), ms: batches_ms.max(ahead_ms) };
         }
         let mut workers_free_at_ms = vec![0; self.jobs.min(runs.len())];
         let mut cpu_free_ms = 0;
@@ -185,7 +205,7 @@ mod tests {
     use super::*;
 
     const MACHINE: MachineResources = MachineResources { cores: 2, free_bytes: Some(16 << 30) };
-    const RUNS: [RunEstimate; 12] = [RunEstimate { ms: 100_000, restarts: 1 }; 12];
+    const RUNS: [RunEstimate; 12] = [RunEstimate { ms: 100_000, restarts: 1, is_long: false }; 12];
 
     fn needs(took_ms: i64, cpu_ms: i64, megabytes: u64) -> ResourceNeeds {
         ResourceNeeds {
@@ -210,6 +230,17 @@ mod tests {
         assert_eq!(8 * CORE / roomy.share_of_restart(1), 7);
         assert_eq!(computes.share_of_restart(9), 2 * CORE);
         assert!(computes.forecast(RUNS.into()).ms > 12 * 30_000);
+    }
+
+    #[test]
+    fn a_long_run_hides_the_other_starts_unless_they_are_heavy() {
+        let long = RunEstimate { ms: 900_000, restarts: 0, is_long: true };
+        let added_by_others = |cpu_ms| {
+            let concurrency = Concurrency::new(needs(cpu_ms, cpu_ms, 200), MACHINE, None);
+            concurrency.forecast(vec![long, RUNS[0], RUNS[1]]).ms - concurrency.forecast(vec![long]).ms
+        };
+        assert_eq!(added_by_others(3000), 0);
+        assert!(added_by_others(20_000) > 40_000);
     }
 
     #[test]

@@ -60,7 +60,7 @@ use engine::run::environment::{Environment, RunSpec};
 use engine::run::log::new_run_id;
 use parking_lot::Mutex;
 pub use scheduler_rules::concurrency::Forecast;
-use scheduler_rules::concurrency::{Concurrency, RunEstimate};
+use scheduler_rules::concurrency::{Concurrency, RunEstimate, is_long};
 use scheduler_rules::history::History;
 use scheduler_rules::items::TickItems;
 use scheduler_rules::manifest::StoreCommands;
@@ -191,7 +191,7 @@ impl Application {
     fn estimate(&self, trial: Trial, items: usize, start_ms: i64) -> RunEstimate {
         let (length, restarts) =
             script::expected_duration_and_starts(trial, &self.profile, self.replicas, items, millis(start_ms));
-        RunEstimate { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
+        RunEstimate { ms: self.profile.period_ms() + length.as_millis() as i64, restarts, is_long: is_long(trial) }
     }
 
     /// The run's log has a schedule for each item that is due, so that it can be judged by itself.
@@ -295,6 +295,7 @@ impl PreparedApplication {
     async fn measure_with_retry(&self, trial: Trial, cancel: &CancellationToken) -> FaultResult {
         let priority = match trial {
             Trial::Healthy => RunPriority::Healthy,
+            _ if is_long(trial) => RunPriority::Long,
             _ => RunPriority::Fault(Reverse(
                 self.application.estimate(trial, 0, self.application.profile.period_ms()).ms,
             )),

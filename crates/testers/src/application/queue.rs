@@ -1,6 +1,6 @@
 //! Queues the runs of an application, and lets their starts wait for a share of the CPU. [`Concurrency`] says how many
 //! runs may go on at once. Until the healthy run has found that out, it runs alone. If a start would starve the
-//! replicas of other runs, none is let in while a run is being judged.
+//! replicas of other runs, none is let in while a run is being judged. Only long runs stay out of these batches.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -32,6 +32,8 @@ pub(super) struct CpuPermit {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum RunPriority {
     Healthy,
+    /// See [`scheduler_rules::concurrency::is_long`].
+    Long,
     /// With the run's expected length.
     Fault(Reverse<i64>),
     /// A run that load has spoiled is repeated with no other beside it.
@@ -65,12 +67,14 @@ enum RunStage {
 }
 
 impl AppQueueState {
-    fn has_run_in(&self, wanted: RunStage) -> bool {
-        self.runs.values().any(|stage| *stage == wanted)
+    fn batch_has_run_in(&self, wanted: RunStage) -> bool {
+        self.runs.iter().any(|((priority, _), stage)| *stage == wanted && self.is_in_batch(*priority))
     }
 
-    fn runs_in_batches(&self) -> bool {
-        self.concurrency.is_some_and(|concurrency| concurrency.runs_in_batches())
+    fn is_in_batch(&self, priority: RunPriority) -> bool {
+        let Some(concurrency) = self.concurrency else { return false };
+        let goes_ahead = priority == RunPriority::Long && concurrency.lets_long_runs_go_ahead();
+        concurrency.runs_in_batches() && !goes_ahead
     }
 
     /// The run that may start now.
@@ -85,7 +89,7 @@ impl AppQueueState {
         let has_room = match (first.0, self.concurrency) {
             (priority, None) => priority == RunPriority::Healthy,
             (RunPriority::Alone, _) => running.is_empty(),
-            _ if self.runs_in_batches() && self.has_run_in(RunStage::Judged) => false,
+            (priority, _) if self.is_in_batch(priority) && self.batch_has_run_in(RunStage::Judged) => false,
             (_, Some(concurrency)) => running.len() < concurrency.jobs && !running.contains(&RunPriority::Alone),
         };
         has_room.then_some(*first)
@@ -104,7 +108,8 @@ impl AppQueueEntry<'_> {
         self.move_to(RunStage::Up);
         self.queue
             .wait_until(|state| {
-                !state.runs_in_batches() || (!state.has_run_in(RunStage::Starting) && state.next_to_start().is_none())
+                let has_started = !state.batch_has_run_in(RunStage::Starting) && state.next_to_start().is_none();
+                has_started || !state.is_in_batch(self.ticket.0)
             })
             .await;
         self.move_to(RunStage::Judged);
@@ -211,6 +216,25 @@ mod tests {
             assert_eq!(try_enter(&queue, FAULT).is_some(), may_meet);
             drop((first, second));
             assert!(try_enter(&queue, FAULT).is_some());
+        }
+    }
+
+    #[test]
+    fn a_long_run_neither_waits_for_a_batch_nor_holds_one_up_unless_starts_are_heavy() {
+        for (cpu_ms, goes_ahead) in [(5000, true), (20_000, false)] {
+            let queue = queue(cpu_ms);
+            let healthy = try_enter(&queue, RunPriority::Healthy).unwrap();
+            assert!(healthy.wait_for_batch().now_or_never().is_some());
+            assert_eq!(try_enter(&queue, RunPriority::Long).is_some(), goes_ahead);
+            drop(healthy);
+
+            let long = try_enter(&queue, RunPriority::Long).unwrap();
+            let starting = try_enter(&queue, FAULT).unwrap();
+            assert_eq!(long.wait_for_batch().now_or_never().is_some(), goes_ahead);
+            drop(starting);
+
+            assert!(long.wait_for_batch().now_or_never().is_some());
+            assert_eq!(try_enter(&queue, FAULT).is_some(), goes_ahead);
         }
     }
 
