@@ -15,7 +15,6 @@ use engine::lab::Lab;
 use engine::run::runner::{Finished, RunOutcome, run};
 use engine::sleep::SleepWatch;
 use scenario::{FileProblem, Scenario};
-use tokio::sync::Semaphore;
 
 use super::graded::last_move_seq;
 use super::last_choices::StoryResult;
@@ -25,9 +24,6 @@ use super::{GraderState, GradingProgress};
 const REASON_MISSED_TICK: &str = "missed";
 const REASON_LOST_LOCK: &str = "lost the lock";
 const REASON_SLOW_TAKEOVER: &str = "takeover";
-
-/// The number of scenarios of one submission that run at the same time.
-const CONCURRENT_RUNS: usize = 3;
 
 /// The log of each scenario of a story that has passed, or why it did not pass.
 pub type StoryLogs = Result<Vec<Vec<Arc<Event>>>, Box<Graded>>;
@@ -44,24 +40,24 @@ struct UnmetRequirement {
     at: u64,
 }
 
-/// Tests the learner's lock set-up for every use case in `STORIES`, and reports all that fail.
+/// Tests the learner's lock set-up for every use case in `STORIES`, and reports all that fail. The runs mostly wait for
+/// leases to expire, so all stories play side by side.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
     let choices = match read(text) {
         Ok(choices) => choices,
         Err(mistake) => return Graded::YourError(mistake),
     };
     progress.set_total(STORIES.len());
-    let permits = Semaphore::new(CONCURRENT_RUNS);
     let last_choices = &lab.extension::<GraderState>().last_choices;
     let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
-        let (permits, number) = (&permits, index + 1);
+        let number = index + 1;
         let cached_result =
             progress.learner().and_then(|learner| last_choices.reusable_result(learner, &choices, index));
         let result = async move {
             match cached_result {
                 Some(result) => result,
                 None => {
-                    let logs = Box::pin(play_story(lab, permits, number, story, choice)).await;
+                    let logs = Box::pin(play_story(lab, number, story, choice)).await;
                     with_stored_run(logs.map(|logs| u32::try_from(logs.len()).unwrap_or(u32::MAX)), progress).await
                 }
             }
@@ -103,13 +99,7 @@ async fn with_stored_run(result: StoryResult, progress: &GradingProgress) -> Sto
 }
 
 /// Runs the scenarios of one use case.
-pub(super) async fn play_story(
-    lab: &Lab,
-    permits: &Semaphore,
-    number: usize,
-    story: &Story,
-    choice: &LockChoice,
-) -> StoryLogs {
+pub(super) async fn play_story(lab: &Lab, number: usize, story: &Story, choice: &LockChoice) -> StoryLogs {
     if let Some(violation) = missing_store(story, choice) {
         return Err(failed_story(number, story, choice, String::new(), violation, &[]));
     }
@@ -117,8 +107,6 @@ pub(super) async fn play_story(
     let mut logs = Vec::new();
     for file in story.scenarios {
         let scenario = scenario_with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
-        // Acquiring cannot fail, because the semaphore is never closed.
-        let _permit = permits.acquire().await;
         let play = || Box::pin(run(lab, &scenario, Some(RunKind::Homework.tag(format!("choose/{number}")))));
         let mut finished = play().await;
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.

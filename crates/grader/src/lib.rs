@@ -64,7 +64,7 @@ pub use graded::commented;
 pub use progress::{GradingProgress, SaveRun};
 pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::OnceCell;
 
 /// The grader's shared state: the submission queues, the Postgres and Redis binaries, and the Postgres template cluster.
 #[derive(Default)]
@@ -117,8 +117,7 @@ pub async fn grade_story(lab: &Lab, number: usize, choice: &LockChoice) -> Story
     let queue = state.queues.for_language(Language::Choice);
     let _turn = queue.wait_for_turn(&progress).await.map_err(|error| lab_failed(error.to_string()))?;
 
-    let permits = Semaphore::new(1);
-    let logs = repeat_until_awake(|| Box::pin(choose::play_story(lab, &permits, number, story, choice))).await;
+    let logs = repeat_until_awake(|| Box::pin(choose::play_story(lab, number, story, choice))).await;
     logs.unwrap_or_else(|_| Err(lab_failed(SLEPT_MESSAGE.to_owned())))
 }
 
