@@ -88,7 +88,7 @@ impl ScriptMove {
                 limit_ms: ADVANCE_LIMIT_MS,
             })
         };
-        let outlast_grants = Action::Wait(Wait::Ms(scope.pause_ms()));
+        let outlast_grants = Action::PassTime { ms: scope.pause_ms() };
         match *self {
             ScriptMove::Run { replica, ref activities, ref until, .. } => {
                 let start = activities.iter().filter_map(|activity| match activity {
