@@ -1,5 +1,6 @@
 //! The results and runs of the gallery and the recipes that are built into the program, and the format of a recorded run.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
@@ -24,6 +25,12 @@ pub static LOOPS: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/loops");
 static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/recorded");
 /// More commands and lines of output than this never fit into the bytes that a recorded run may take.
 const MAX_DETAIL_EVENTS: usize = 1000;
+
+/// The recorded runs by their paths. `Dir::get_file` would compare the path with that of every file.
+static PACKED_RUNS: LazyLock<HashMap<&Path, &[u8]>> = LazyLock::new(|| {
+    let files = RECORDED.dirs().flat_map(Dir::dirs).flat_map(Dir::files);
+    files.map(|file| (file.path(), file.contents())).collect()
+});
 
 pub static GALLERY_APPS: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| apps_in(&APPLICATIONS));
 static LOOP_APPS: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| apps_in(&LOOPS));
@@ -112,8 +119,8 @@ pub fn run_file(results: &Path, name: &str, trial: Trial) -> PathBuf {
 }
 
 pub fn packed_run(name: &str, trial: Trial) -> Option<&'static [u8]> {
-    let file = |set: ExampleSet| RECORDED.get_file(run_file(set.file(), name, trial));
-    Some(file(ExampleSet::Gallery).or_else(|| file(ExampleSet::Recipes))?.contents())
+    let file = |set: ExampleSet| PACKED_RUNS.get(run_file(set.file(), name, trial).as_path()).copied();
+    file(ExampleSet::Gallery).or_else(|| file(ExampleSet::Recipes))
 }
 
 /// Compresses the longest excerpt of a run that fits into `max_bytes` bytes. `redact` gets its JSON first.
