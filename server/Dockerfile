@@ -2,11 +2,19 @@
 # Python is here for own locks.
 
 FROM rust:1-bookworm AS build
+RUN rustup target add wasm32-unknown-unknown
 WORKDIR /src
+# .dockerignore lists what this copies.
 COPY . .
 # `release` is optimised. `quick-build` builds sooner, and runs more slowly.
 ARG PROFILE=release
-RUN scripts/build --profile "$PROFILE" && mv "target/$PROFILE/aegis" /aegis
+# The libraries stay compiled from one build to the next. Cargo compares only modification times, and would also reuse
+# the lab's own crates if another checkout built them later.
+RUN --mount=type=cache,id=aegis-registry,target=/usr/local/cargo/registry,sharing=locked \
+    --mount=type=cache,id=aegis-target,target=/src/target,sharing=locked \
+    touch app/src/lib.rs crates/*/src/lib.rs frontend/src/lib.rs server/src/lib.rs server/build.rs \
+    && scripts/build --profile "$PROFILE" \
+    && cp "target/$PROFILE/aegis" /aegis
 
 FROM debian:bookworm-slim
 # Existing volumes open only with Postgres 15, so a newer Debian must still install that version.

@@ -8,10 +8,31 @@
 # Incremental compilation makes the first build slower.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 
-# Two builds side by side, with huge pages, take about 5 GB. Reads what the machine has free, and a container's limit.
-has_plenty_of_memory() {
-    awk -v needed=7e9 '/^MemAvailable:/ && $2 * 1024 < needed || /^[0-9]+$/ && $1 < needed { exit 1 }' \
+# Prints the whole gigabytes that the machine has free, or a container's limit if that is lower. Prints nothing if the
+# system does not tell.
+free_gigabytes() {
+    awk '/^MemAvailable:/ { bytes = $2 * 1024 } /^[0-9]+$/ && $1 < bytes { bytes = $1 } END { if (bytes) print int(bytes / 1e9) }' \
         <<<"$(cat /proc/meminfo /sys/fs/cgroup/memory.max 2>/dev/null || true)"
+}
+
+# Two builds side by side, with huge pages, take about 5 GB.
+has_plenty_of_memory() {
+    local free
+    free=$(free_gigabytes)
+    [ -z "$free" ] || [ "$free" -ge 7 ]
+}
+
+# Cargo starts one job per core, whatever the memory. The largest crate takes 3 GB, and each further job up to one more.
+limit_jobs_by_memory() {
+    local free jobs
+    free=$(free_gigabytes)
+    if [ -z "$free" ] || [ -n "${CARGO_BUILD_JOBS:-}" ]; then return; fi
+
+    jobs=$((free > 3 ? free - 2 : 1))
+    if [ "$jobs" -lt "$(nproc)" ]; then
+        say "== Only $free GB of memory are free, so the compiler's jobs are limited to $jobs"
+        export CARGO_BUILD_JOBS=$jobs
+    fi
 }
 
 # with_huge_pages COMMAND...: huge pages save the compiler many page faults. Only for builds: Redis reads the same

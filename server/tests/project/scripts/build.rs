@@ -31,6 +31,43 @@ fn page_and_program_are_built_side_by_side_only_with_enough_memory() {
 }
 
 #[test]
+fn jobs_are_limited_by_the_memory_unless_the_user_has_chosen() {
+    let jobs = |memory: &str, chosen: &str| {
+        let output = System::with(&[]).output_of(&format!(
+            r#"cat() {{ echo '{memory}'; }}; nproc() {{ echo 8; }}; CARGO_BUILD_JOBS={chosen}
+            limit_jobs_by_memory >/dev/null; echo "${{CARGO_BUILD_JOBS:-all}}""#
+        ));
+        output.trim().to_owned()
+    };
+
+    assert_eq!([PLENTY, LITTLE[0], LITTLE[1], ""].map(|memory| jobs(memory, "")), ["all", "1", "2", "all"]);
+    assert_eq!(jobs(LITTLE[0], "5"), "5");
+}
+
+/// Cargo lists the program's sources beside it. The page has its own list.
+#[test]
+fn docker_gets_every_source_of_the_build() {
+    let root = fs::canonicalize(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).unwrap();
+    let copied: Vec<&str> =
+        include_str!("../../../../.dockerignore").lines().filter_map(|line| line.strip_prefix('!')).collect();
+    let Ok(listed) = fs::read_to_string(root.join("target/debug/aegis.d")) else {
+        // Only `cargo build` writes it, which scripts/test calls first.
+        assert!(std::env::var_os("TEST_PARTS").is_none(), "cargo has not listed the sources");
+        return;
+    };
+
+    let sources = listed.split_whitespace().skip(1).chain(include_str!("../../../../frontend/sources.txt").lines());
+    let mut missing = Vec::new();
+    for source in sources.filter_map(|source| fs::canonicalize(root.join(source)).ok()) {
+        let Ok(source) = source.strip_prefix(&root) else { continue };
+        if !source.starts_with("target") && !copied.iter().any(|path| source.starts_with(path)) {
+            missing.push(source.to_owned());
+        }
+    }
+    assert!(missing.is_empty(), "add these to .dockerignore: {missing:?}");
+}
+
+#[test]
 fn build_fails_if_either_compiler_does() {
     for memory in [PLENTY, LITTLE[0]] {
         assert!(!build(memory, "false", "true").0);
