@@ -14,6 +14,8 @@ mod by_hand;
 mod chrome;
 #[path = "lab/figures.rs"]
 mod figures;
+#[path = "lab/finale.rs"]
+mod finale;
 #[path = "lab/fleet.rs"]
 mod fleet;
 #[path = "lab/frames.rs"]
@@ -34,6 +36,8 @@ mod memory;
 mod on_screen;
 #[path = "lab/serve.rs"]
 mod serve;
+#[path = "lab/sizes.rs"]
+mod sizes;
 #[path = "lab/strategies/mod.rs"]
 mod strategies;
 #[path = "lab/table.rs"]
@@ -92,6 +96,9 @@ async fn main() -> ExitCode {
         table.add("busy browser", BUSY_LIMIT, in_busy_browser(path.clone())).await;
         table.add("homework", BUSY_LIMIT, homework::measure(path.clone())).await;
         table.add("lock times", BUSY_LIMIT, lock_times::measure(path.clone())).await;
+        table.add("visitors", BUSY_LIMIT, lock_times::measure_class(path.clone())).await;
+        table.add("finale", BUSY_LIMIT, finale::measure()).await;
+        table.add("sizes", BUSY_LIMIT, sizes::measure(path.clone())).await;
         table.add("wasm", START_LIMIT, wasm::measure(path)).await;
     };
     LocalSet::new().run_until(parts).await;

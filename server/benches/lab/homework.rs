@@ -4,22 +4,21 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use course::homework::{Exercise, acquire, choose, claim, lease, your_lock};
+use course::homework::{EXERCISES, Exercise, lease, own_lock};
 use tokio::process::Command;
 
 use crate::figures::{Samples, seconds};
 use crate::table::Measurement;
 use crate::{Failure, program};
 
-const EXERCISES: [&Exercise; 5] =
-    [&acquire::EXERCISE, &your_lock::EXERCISE, &lease::EXERCISE, &claim::EXERCISE, &choose::EXERCISE];
 const GRADINGS: usize = 3;
 
 pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
     // Grade once without measuring, to create the Postgres template cluster.
     grade(&lease::EXERCISE, &data).await?;
     let mut figures = Vec::new();
-    for exercise in EXERCISES {
+    // The answer to `own-lock` is a program, and most of its time is that of `aegis lock test`.
+    for exercise in EXERCISES.into_iter().filter(|exercise| exercise.slug != own_lock::EXERCISE.slug) {
         let mut took = Samples::default();
         for _ in 0..GRADINGS {
             took.push(grade(exercise, &data).await?);

@@ -6,15 +6,15 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use http_body_util::{BodyExt, Empty};
+use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
-use hyper::header::ACCEPT_ENCODING;
+use hyper::header::{ACCEPT_ENCODING, CONTENT_TYPE, COOKIE};
+use hyper::http::request::Builder;
 use hyper::{Request, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
@@ -66,18 +66,29 @@ impl BenchServer {
 
     /// Fetches `path` and returns the whole response body, compressed as for a browser.
     pub async fn get(&self, path: &str) -> Result<Bytes, Failure> {
-        self.fetch(path, "gzip, br").await
+        self.fetch(Request::get(format!("{}{path}", self.url)).header(ACCEPT_ENCODING, "gzip, br"), Bytes::new()).await
     }
 
-    pub async fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        Ok(serde_json::from_slice(&self.fetch(path, "identity").await?)?)
+    /// Fetches `path` with the cookie of the learner who has this number.
+    pub async fn get_as(&self, learner: u16, path: &str) -> Result<Bytes, Failure> {
+        self.fetch(self.request_of(learner, path), Bytes::new()).await
     }
 
-    async fn fetch(&self, path: &str, encodings: &str) -> Result<Bytes, Failure> {
-        let client = Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
-        let request = Request::get(format!("{}{path}", self.url)).header(ACCEPT_ENCODING, encodings);
-        let response = timeout(LIMIT, client.request(request.body(Empty::new())?)).await??;
-        if response.status() != StatusCode::OK {
+    pub async fn post_as(&self, learner: u16, path: &str, json: impl Into<Bytes>) -> Result<Bytes, Failure> {
+        self.fetch(self.request_of(learner, path).method("POST").header(CONTENT_TYPE, "application/json"), json.into())
+            .await
+    }
+
+    fn request_of(&self, learner: u16, path: &str) -> Builder {
+        Request::get(format!("{}{path}", self.url)).header(COOKIE, format!("aegis_learner={learner:04x}{:028}", 0))
+    }
+
+    async fn fetch(&self, request: Builder, body: Bytes) -> Result<Bytes, Failure> {
+        let client = Client::builder(TokioExecutor::new()).build_http::<Full<Bytes>>();
+        let request = request.body(Full::new(body))?;
+        let path = request.uri().path().to_owned();
+        let response = timeout(LIMIT, client.request(request)).await??;
+        if !response.status().is_success() && response.status() != StatusCode::SEE_OTHER {
             return Err(format!("{path}: {}", response.status()).into());
         }
         Ok(timeout(LIMIT, response.into_body().collect()).await??.to_bytes())
