@@ -251,7 +251,7 @@ impl SharedStores {
         let password = format!("{:032x}", rand::random::<u128>());
         let reader = reader_of(&name);
         let shared = SharedStores { config: config.clone(), name, reader, key_prefix, password };
-        match timeout(DATABASE_TIMEOUT, shared.create_database_and_roles()).await {
+        match timeout(DATABASE_TIMEOUT, Box::pin(shared.create_database_and_roles())).await {
             Ok(made) => made?,
             Err(_) => return Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_TIMEOUT }),
         }
