@@ -40,7 +40,7 @@ pub struct StepText {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
-    /// The sync points of each scene, by the scene's id. Those that follow a decision are under its [`branch_id`].
+    /// The sync points of each scene, by the scene's id. Those that follow a decision are under its `branch_id`.
     pub sync_points: BTreeMap<String, Vec<SyncPoint>>,
     /// The caption at which a scene with one run stops for its key question, by the scene's id.
     pub stop_captions: BTreeMap<String, String>,
