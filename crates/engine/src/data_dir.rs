@@ -13,7 +13,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::arena::embedded::POSTGRES;
+use crate::arena::embedded::{POSTGRES, USED_SUFFIX};
 use crate::arena::{shared, standby};
 use crate::error::LabError;
 use crate::stores::user::check_reachable;
@@ -159,11 +159,13 @@ impl DataDir {
     }
 }
 
-/// A store that was still starting while its lab closed can bring the lab's folder back, without the lock.
+/// A store that was still starting or ending while its lab closed can bring the lab's folder back, without the lock.
 fn has_only_arenas(folder: &Path) -> bool {
     let entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
-    let is_arena =
-        |entry: &fs::DirEntry| entry.path().is_dir() && entry.file_name().to_string_lossy().parse::<u64>().is_ok();
+    let is_arena = |entry: &fs::DirEntry| {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        entry.path().is_dir() && name.trim_end_matches(USED_SUFFIX).parse::<u64>().is_ok()
+    };
     !entries.is_empty() && entries.iter().all(is_arena)
 }
 

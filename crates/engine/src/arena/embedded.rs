@@ -29,6 +29,8 @@ use crate::warden::limits::ResourceLimits;
 
 /// The folder of the Postgres cluster within an arena's folder.
 pub const POSTGRES: &str = "postgres";
+/// A cluster that is kept for reuse has the name of its arena's folder, with this added.
+pub(crate) const USED_SUFFIX: &str = ".used";
 
 const NO_SUCH_NODE: LabError = LabError::NotApplicable("there is no such Redis node");
 
@@ -236,7 +238,9 @@ impl EmbeddedStores {
 
         // Only a Postgres that was shut down in order has surely stopped writing.
         if let Some(used) = self.used.as_ref().filter(|_| was_running && closed.is_ok()) {
-            used.keep(&self.folder.join(POSTGRES), self.folder.with_extension("used"));
+            let mut keep_as = self.folder.clone().into_os_string();
+            keep_as.push(USED_SUFFIX);
+            used.keep(&self.folder.join(POSTGRES), keep_as.into());
         }
         log_error(closed);
     }
