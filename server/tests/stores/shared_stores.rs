@@ -79,12 +79,13 @@ async fn arenas_are_isolated_and_cleaned_up_even_after_a_crash() {
     assert_eq!(get(&mut reader, one.key_prefix()).await.unwrap().as_deref(), Some("t"));
     assert!(get(&mut reader, other.key_prefix()).await.is_err());
     let (databases, roles, keys) = names(&host).await;
-    assert_eq!((databases.len(), roles.len(), keys.len()), (2, 4, 1));
+    // Each arena has a second database, for its bank.
+    assert_eq!((databases.len(), roles.len(), keys.len()), (4, 4, 1));
 
     // Remove the run's database and keys while a replica is still connected.
     one.close().await;
     let (databases, roles, keys) = names(&host).await;
-    assert_eq!((databases.len(), roles.len(), keys.len()), (1, 2, 0));
+    assert_eq!((databases.len(), roles.len(), keys.len()), (2, 2, 0));
 
     // Simulate a crash: skip the clean-up of the other run's stores, and replace the lab's lock file by a free one.
     std::mem::forget(other);
