@@ -58,6 +58,13 @@ impl StateWatch {
         read(&current.state)
     }
 
+    /// Takes the log away from the run, for a successor to continue. The state stays that of this run's own stores.
+    pub fn detach_log(&self) -> Arc<Log> {
+        let log = self.recorder.detach();
+        self.current.lock().catch_up(&self.recorder.log());
+        log
+    }
+
     /// Calls `find` now and after each new event, until it returns a value. Returns `None` on timeout.
     pub async fn until<T>(&self, limit: Duration, mut find: impl FnMut(&RunState) -> Option<T>) -> Option<T> {
         let deadline = Instant::now() + limit;
@@ -69,5 +76,30 @@ impl StateWatch {
             }
             timeout_at(deadline, changed.changed()).await.ok()?.ok()?;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use domain::event::{Kind, ProcessName, ProcessState};
+    use domain::ids::Endpoint;
+
+    use super::*;
+
+    fn postgres(state: ProcessState) -> Kind {
+        Kind::Process { process: ProcessName::Store(Endpoint::Postgres), pid: 1, incarnation: 1, state }
+    }
+
+    /// After an undo, the old run would otherwise wait for an answer of its dead Postgres when it ends.
+    #[test]
+    fn a_replaced_run_does_not_take_the_stores_of_its_successor_for_its_own() {
+        let (old, successor) = (Recorder::default(), Recorder::default());
+        let watch = StateWatch::new(old.clone());
+        old.note(postgres(ProcessState::Gone));
+        successor.note(postgres(ProcessState::Started));
+
+        successor.take_over(watch.detach_log());
+
+        assert_eq!(watch.read(|run| run.store(Endpoint::Postgres)), Some(ProcessState::Gone));
     }
 }

@@ -102,7 +102,7 @@ impl LiveSession {
         let env = self.env();
         player.record_time(&env);
         let current_state = StartCondition::Recorded(player.current_state(&env));
-        self.detached_log.lock().get_or_insert_with(|| env.recorder.detach());
+        self.detached_log.lock().get_or_insert_with(|| env.state_watch.detach_log());
         env.recorder.note(Kind::BrokenOff { cause: Some(cause) });
         env.end(EndReason::Closed).await;
         current_state
@@ -147,7 +147,7 @@ impl LiveSession {
         }
         {
             let mut detached = self.detached_log.lock();
-            new_env.recorder.take_over(detached.take().unwrap_or_else(|| old_env.recorder.detach()));
+            new_env.recorder.take_over(detached.take().unwrap_or_else(|| old_env.state_watch.detach_log()));
             player.mark_all_recorded(&new_env);
             *self.env.lock() = new_env;
         }
