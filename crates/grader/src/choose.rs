@@ -110,8 +110,10 @@ pub(super) async fn play_story(lab: &Lab, number: usize, story: &Story, choice: 
         let play = || Box::pin(run(lab, &scenario, Some(RunKind::Homework.tag(format!("choose/{number}")))));
         let mut finished = play().await;
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
-        let may_be_due_to_stall = unmet_requirement(story, &finished)
-            .is_some_and(|unmet| matches!(unmet.reason, REASON_MISSED_TICK | REASON_SLOW_TAKEOVER | REASON_LOST_LOCK));
+        let may_be_due_to_stall = unmet_requirement(story, &finished).is_some_and(|unmet| match unmet.reason {
+            REASON_SLOW_TAKEOVER => !lease_rules_out_takeover(story, choice),
+            reason => matches!(reason, REASON_MISSED_TICK | REASON_LOST_LOCK),
+        });
         if may_be_due_to_stall || matches!(finished.outcome, RunOutcome::Inconclusive(_)) {
             finished = play().await;
         }
@@ -142,6 +144,12 @@ pub(super) async fn play_story(lab: &Lab, number: usize, story: &Story, choice: 
         logs.push(finished.events);
     }
     Ok(logs)
+}
+
+/// Whether the lease is so far above the story's limit that no second run could take over in time.
+fn lease_rules_out_takeover(story: &Story, choice: &LockChoice) -> bool {
+    let has_lease = strategy::info(&choice.strategy.strategy).is_some_and(|info| info.has_lease);
+    has_lease && story.max_takeover_ms.is_some_and(|max_ms| choice.lease_ms >= 2 * max_ms)
 }
 
 /// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.
@@ -254,7 +262,7 @@ fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirem
             let observed = match takeover {
                 Some(ms) if *ms <= max_ms => continue,
                 Some(ms) => format!("Another replica got the lock only after {ms} ms."),
-                None => "Replica B waited for the lock, but never got it.".to_owned(),
+                None => "Replica B was still without the lock when it gave up waiting.".to_owned(),
             };
             let why = if takeover.is_none()
                 && finished.scenario.setup.strategy.strategy == strategy::pg_claim::INFO.name
@@ -341,4 +349,22 @@ fn failed_story(
         at,
         ..Failure::default()
     })))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_takeover_is_played_again_unless_the_lease_explains_it() {
+        let story = STORIES.iter().find(|story| story.max_takeover_ms == Some(3000)).unwrap();
+        let model = read(course::homework::choose::EXERCISE.model).unwrap()[0].clone();
+
+        for (strategy, lease_ms, is_ruled_out) in
+            [("pg-lease", 30_000, true), ("pg-lease", 3100, false), ("pg-row-lock", 30_000, false)]
+        {
+            let choice = LockChoice { strategy: strategy.into(), lease_ms, ..model.clone() };
+            assert_eq!(lease_rules_out_takeover(story, &choice), is_ruled_out, "{strategy} with {lease_ms} ms");
+        }
+    }
 }
