@@ -1,5 +1,6 @@
 """The conditions of production that a recipe must bear. Each test has a job of its own, so that they share replicas."""
 
+import re
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -220,7 +221,8 @@ def only_a_redis_that_keeps_its_data_lets_the_job_start(lab: Lab) -> None:
     assert isinstance(lab.store, Redis)
     durable = "--appendonly yes --rename-command CONFIG hidden"
     cases = [
-        ("no-file", "", {}, False),
+        ("no-file", "--appendfsync always", {}, False),
+        ("unsynced", "--appendonly yes", {}, False),
         ("evicting", f"{durable} --maxmemory 100mb --maxmemory-policy allkeys-lru", {}, False),
         ("accepted", "", {"TICKS_ACCEPT_DATA_LOSS": "true"}, True),
         ("volatile", f"{durable} --maxmemory 100mb --maxmemory-policy volatile-lru", {}, True),
@@ -250,7 +252,8 @@ def a_redis_that_is_down_at_the_start_is_checked_before_the_first_tick(lab: Lab)
     until("four refusals", lambda: lab.log("early").count("CONFIG SET appendonly yes") >= 4)
     assert not lab.account("early").payments
 
-    output(f"{lab.store.product}-cli", "-p", str(port), "CONFIG", "SET", "appendonly", "yes")
+    for command in sorted(set(re.findall(r"`(CONFIG SET .+?)`", lab.log("early")))):
+        output(f"{lab.store.product}-cli", "-p", str(port), *command.split())
     lab.await_payments("early", 1)
     lab.stop("early")
 
@@ -464,10 +467,7 @@ def stages(program: Program) -> list[list[Test]]:
         an_emptied_store_repeats_nothing,
         a_day_whose_hour_moves_is_not_paid_again,
     ]
-    alone: list[Test] = [a_race_with_lost_answers_pays_once]
-    # On Redis, the Java helper uses the application's connection, and leaves its timeouts to the application.
-    if program.recipe.on_postgres or program.language is not Language.JAVA:
-        alone.append(a_request_that_the_store_never_answers_is_sent_again)
+    alone: list[Test] = [a_race_with_lost_answers_pays_once, a_request_that_the_store_never_answers_is_sent_again]
     if program.recipe.is_lease:
         together += [
             a_hanging_job_is_run_again_after_its_longest_run,

@@ -4,9 +4,9 @@
 // A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
 // than your slowest run: Kubernetes kills after 30 s by default.
 //
-// The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
-// always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
-// comes back empty, due ticks are forgotten.
+// The helper refuses to start unless Redis syncs each write to an append-only file and evicts nothing of ours. If your
+// Redis blocks CONFIG, check `appendfsync always` yourself. If Redis comes back with older data, as from a standby, a
+// tick can run again. If it comes back empty, due ticks are forgotten.
 //
 // Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 // until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -30,7 +30,8 @@ const MAX_DELAY_SECONDS = 60;
 
 const MAY_LOSE_DATA =
   "Redis can lose its data, and paid ticks would then run again. On the live server, " +
-  "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. " +
+  "run `CONFIG SET appendonly yes`, `CONFIG SET appendfsync always` " +
+  "and `CONFIG SET maxmemory-policy noeviction`, then save these settings. " +
   "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.";
 
 // Begins each script. A job is one hash, and the arguments are pairs of name and value.
@@ -186,8 +187,19 @@ class Runner {
   }
 
   async checkStore() {
-    this.isStoreAccepted ||= (await this.ask(CHECK, {})).length === 0;
+    this.isStoreAccepted ||= (await this.syncsEachWrite()) && (await this.ask(CHECK, {})).length === 0;
     if (!this.isStoreAccepted) throw new Error(MAY_LOSE_DATA);
+  }
+
+  /** INFO does not show this setting, so a store that blocks CONFIG is trusted. */
+  async syncsEachWrite() {
+    try {
+      const [, value = "always"] = /** @type {string[]} */ (await this.store.config("GET", "appendfsync"));
+      return value === "always";
+    } catch (error) {
+      if (error instanceof Error && error.name === "ReplyError") return true;
+      throw error;
+    }
   }
 
   /** Returns whether it ran a tick. */

@@ -6,9 +6,9 @@ replica that is paused or cut off for longer than the lease may still be running
 A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer than
 your slowest run: Kubernetes kills after 30 s by default.
 
-The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
-always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it comes
-back empty, due ticks are forgotten.
+The helper refuses to start unless Redis syncs each write to an append-only file and evicts nothing of ours. If your
+Redis blocks CONFIG, check `appendfsync always` yourself. If Redis comes back with older data, as from a standby, a
+tick can run again. If it comes back empty, due ticks are forgotten.
 
 Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -34,7 +34,8 @@ log = logging.getLogger(__name__)
 
 MAY_LOSE_DATA = (
     "Redis can lose its data, and paid ticks would then run again. On the live server, "
-    "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. "
+    "run `CONFIG SET appendonly yes`, `CONFIG SET appendfsync always` "
+    "and `CONFIG SET maxmemory-policy noeviction`, then save these settings. "
     "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true."
 )
 
@@ -192,9 +193,16 @@ class _Runner:
             self.stopping.wait(1)
 
     def check_store(self) -> None:
-        self.is_store_accepted = self.is_store_accepted or not self.ask(CHECK, {})
+        self.is_store_accepted = self.is_store_accepted or (self.syncs_each_write() and not self.ask(CHECK, {}))
         if not self.is_store_accepted:
             raise RuntimeError(MAY_LOSE_DATA)
+
+    def syncs_each_write(self) -> bool:
+        """INFO does not show this setting, so a store that blocks CONFIG is trusted."""
+        try:
+            return all(value == "always" for value in self.store.config_get("appendfsync").values())
+        except ResponseError:
+            return True
 
     def poll(self) -> bool:
         """Returns whether it ran a tick."""

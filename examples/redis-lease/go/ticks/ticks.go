@@ -5,9 +5,9 @@
 // A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
 // than your slowest run: Kubernetes kills after 30 s by default.
 //
-// The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
-// always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
-// comes back empty, due ticks are forgotten.
+// The helper refuses to start unless Redis syncs each write to an append-only file and evicts nothing of ours. If your
+// Redis blocks CONFIG, check `appendfsync always` yourself. If Redis comes back with older data, as from a standby, a
+// tick can run again. If it comes back empty, due ticks are forgotten.
 //
 // Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
 // until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -47,7 +47,8 @@ type Job struct {
 
 var errMayLoseData = errors.New(
 	"Redis can lose its data, and paid ticks would then run again. On the live server, " +
-		"run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. " +
+		"run `CONFIG SET appendonly yes`, `CONFIG SET appendfsync always` " +
+		"and `CONFIG SET maxmemory-policy noeviction`, then save these settings. " +
 		"To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.")
 
 // Begins each script. A job is one hash, and the arguments are pairs of name and value.
@@ -256,11 +257,28 @@ func (r *runner) checkStore() error {
 	if r.isStoreAccepted {
 		return nil
 	}
+	if err := r.checkSync(); err != nil {
+		return err
+	}
 	answer, err := r.ask(check, nil)
 	if len(answer) > 0 {
 		return errMayLoseData
 	}
 	r.isStoreAccepted = err == nil
+	return err
+}
+
+// checkSync fails unless Redis syncs each write. INFO does not show that, so a store that blocks CONFIG is trusted.
+func (r *runner) checkSync() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	settings, err := r.store.ConfigGet(ctx, "appendfsync").Result()
+	if _, isRefused := errors.AsType[redis.Error](err); isRefused {
+		return nil
+	}
+	if value, isShown := settings["appendfsync"]; isShown && value != "always" {
+		return errMayLoseData
+	}
 	return err
 }
 

@@ -187,10 +187,6 @@ impl JobProfile {
                 "The helper reads the database’s password once, so restart after you rotate it. If you connect \
                  through PgBouncer, add `prepareThreshold=0` to the URL.",
             ),
-            (
-                is_java && self.has_helper() && self.store == JobStore::Redis,
-                "Set `spring.data.redis.timeout` to a few seconds, or the helper waits too long on a connection that has gone silent.",
-            ),
         ];
         Precaution::from_conditional("Check your transactions and connections", &paragraphs)
     }
@@ -206,8 +202,8 @@ impl JobProfile {
             ),
             (
                 is_redis && self.has_helper(),
-                "The helper refuses to start without the first, or if Redis may evict its data. It can’t see \
-                 `appendfsync`, so check that one yourself.",
+                "The helper refuses to start without the first two, or if Redis may evict its data. If your Redis \
+                 blocks `CONFIG`, it can’t see `appendfsync`, so check that one yourself.",
             ),
             (
                 is_redis,
@@ -242,7 +238,8 @@ fn row_precautions(source: RowSource, key: KeySupport) -> Vec<Precaution> {
         (true, "A row that keeps failing is tried 15 times in about four hours, and is then `failed`."),
         (
             !has_key,
-            "A row is `doubtful` after a crash in its call, a timeout or a 5xx. Ask your bank whether it has that row.",
+            "A row is `doubtful` after a crash in its call, a timeout or a 5xx. Ask your bank whether it has that row. \
+             If it doesn’t, that’s what the test calls “never paid”.",
         ),
         (
             true,

@@ -1,21 +1,34 @@
 package com.example.demo;
 
+import jakarta.annotation.PreDestroy;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.SmartLifecycle;
+import org.springframework.core.NestedExceptionUtils;
 import org.springframework.dao.DataAccessException;
+import org.springframework.dao.InvalidDataAccessApiUsageException;
+import org.springframework.dao.QueryTimeoutException;
+import org.springframework.data.redis.RedisSystemException;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.RedisCallback;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.core.script.RedisScript;
 import org.springframework.scheduling.annotation.Scheduled;
@@ -29,9 +42,9 @@ import org.springframework.util.Assert;
  * A new job waits for its next tick. A stop waits for the running jobs, so give a deployment a grace period longer
  * than your slowest run: Kubernetes kills after 30 s by default.
  *
- * The helper refuses to start unless Redis has an append-only file and evicts nothing of ours. Also set `appendfsync
- * always`, which it cannot see. If Redis comes back with older data, as from a standby, a tick can run again. If it
- * comes back empty, due ticks are forgotten.
+ * The helper refuses to start unless Redis syncs each write to an append-only file and evicts nothing of ours. If your
+ * Redis blocks CONFIG, check `appendfsync always` yourself. If Redis comes back with older data, as from a standby, a
+ * tick can run again. If it comes back empty, due ticks are forgotten.
  *
  * Turning on `appendonly` by a restart can empty Redis. First run `CONFIG SET appendonly yes` on the live server, wait
  * until `INFO persistence` shows that the rewrite has succeeded, and only then put the setting into its configuration.
@@ -55,7 +68,8 @@ public class RedisClaimedTicks implements SmartLifecycle {
 
     private static final String MAY_LOSE_DATA =
             "Redis can lose its data, and paid ticks would then run again. On the live server, "
-            + "run `CONFIG SET appendonly yes` and `CONFIG SET maxmemory-policy noeviction`, then save both settings. "
+            + "run `CONFIG SET appendonly yes`, `CONFIG SET appendfsync always` "
+            + "and `CONFIG SET maxmemory-policy noeviction`, then save these settings. "
             + "To accept the risk instead, set TICKS_ACCEPT_DATA_LOSS=true.";
 
     // Begins each script. A job is one hash, and the arguments are pairs of name and value.
@@ -104,6 +118,7 @@ public class RedisClaimedTicks implements SmartLifecycle {
 
     private final List<Runner> runners;
     private final StringRedisTemplate redis;
+    private final ExecutorService requests = Executors.newCachedThreadPool();
     private List<Thread> threads = List.of();
     private volatile CountDownLatch stopping = new CountDownLatch(0);
 
@@ -122,6 +137,8 @@ public class RedisClaimedTicks implements SmartLifecycle {
     @Override
     public void start() {
         try {
+            // The first connection loads many classes, which must not count against a request's time limit.
+            if (!runners.isEmpty()) redis.getRequiredConnectionFactory().getConnection().close();
             runners.forEach(Runner::checkStore);
         } catch (DataAccessException e) {
             log.warn("Redis does not answer, so each job checks it before its first poll", e);
@@ -141,6 +158,11 @@ public class RedisClaimedTicks implements SmartLifecycle {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    @PreDestroy
+    void stopRequests() {
+        requests.shutdownNow();
     }
 
     @Override
@@ -183,7 +205,7 @@ public class RedisClaimedTicks implements SmartLifecycle {
         }
 
         private void checkStore() {
-            isStoreAccepted = isStoreAccepted || ask(CHECK, Map.of()).isEmpty();
+            isStoreAccepted = isStoreAccepted || (syncsEachWrite() && ask(CHECK, Map.of()).isEmpty());
             Assert.state(isStoreAccepted, MAY_LOSE_DATA);
         }
 
@@ -261,17 +283,36 @@ public class RedisClaimedTicks implements SmartLifecycle {
             var args = new ArrayList<>(List.of("schedule", schedule.cron() + " " + schedule.zone()));
             values.forEach((key, value) -> args.addAll(List.of(key, value.toString())));
             var keys = List.of("ticks:claim:" + name);
-            try {
-                List<?> answer = redis.execute(RedisScript.of(PRELUDE + script, List.class), keys, args.toArray());
-                return answer.stream().map(Long.class::cast).toList();
-            } catch (DataAccessException e) {
-                // After a switchover, an open connection still leads to the former primary.
-                if (e.getMostSpecificCause().toString().contains("READONLY")
-                        && redis.getConnectionFactory() instanceof LettuceConnectionFactory lettuce) {
-                    lettuce.resetConnection();
-                }
-                throw e;
+            var program = RedisScript.of(PRELUDE + script, List.class);
+            List<?> answer = request(() -> redis.execute(program, keys, args.toArray()));
+            return answer.stream().map(Long.class::cast).toList();
+        }
+    }
+
+    /** INFO does not show this setting, so a store that blocks CONFIG is trusted. */
+    private boolean syncsEachWrite() {
+        RedisCallback<Properties> setting = connection -> connection.serverCommands().getConfig("appendfsync");
+        try {
+            return request(() -> redis.execute(setting)).values().stream().allMatch("always"::equals);
+        } catch (RedisSystemException | InvalidDataAccessApiUsageException e) {
+            return true;
+        }
+    }
+
+    /** Waits 5 s for the answer. The application's own timeout is a minute by default, which can cost a tick. */
+    private <T> T request(Supplier<T> command) {
+        var answer = CompletableFuture.supplyAsync(command, requests).orTimeout(5, TimeUnit.SECONDS);
+        try {
+            return answer.join();
+        } catch (CompletionException e) {
+            // Lettuce keeps a connection that has gone silent, or that leads to the former primary after a switchover.
+            boolean isSilent = e.getCause() instanceof TimeoutException;
+            if ((isSilent || NestedExceptionUtils.getMostSpecificCause(e).toString().contains("READONLY"))
+                    && redis.getConnectionFactory() instanceof LettuceConnectionFactory lettuce) {
+                lettuce.resetConnection();
             }
+            if (e.getCause() instanceof RuntimeException failure) throw failure;
+            throw new QueryTimeoutException("Redis did not answer", e.getCause());
         }
     }
 }
