@@ -12,7 +12,7 @@ from conditions import Test
 from lab import Lab
 from network import ENDLESS_HEADERS, HANG_UP, Fate, Trap, untrusted_receiver
 from processes import PATIENCE_S, free_port, until
-from programs import EXAMPLES, Language, Recipe
+from programs import Language, Recipe
 from shedlock import store
 from stores import documented
 
@@ -65,7 +65,7 @@ def hold(lab: Lab, item: str) -> str:
 
 
 def operate(lab: Lab, task: str, item: str = "") -> str:
-    return store(lab).sql(documented(task)[0].replace("KEY", f"{OUTBOX}/{item}").replace("NAME", OUTBOX))
+    return store(lab).sql(documented(Recipe.OUTBOX, task).replace("KEY", f"{OUTBOX}/{item}").replace("NAME", OUTBOX))
 
 
 def a_receiver_that_cannot_be_reached_has_not_taken_the_row(lab: Lab) -> None:
@@ -197,7 +197,7 @@ def a_stop_ends_between_two_rows(lab: Lab) -> None:
 def only_sent_rows_are_deleted(lab: Lab) -> None:
     others = store(lab).sql("select count(*) from work_rows where state <> 'sent'")
     store(lab).sql("update work_rows set planned_at = now() - interval '1 year'")
-    operate(lab, "delete old rows of an outbox")
+    operate(lab, "delete old rows")
     assert store(lab).sql("select count(*) from work_rows") == others != "0"
 
 
@@ -241,7 +241,8 @@ def a_repeated_tick_keeps_its_amounts_even_after_old_rows_are_deleted(lab: Lab) 
     first, _ = daily_ticks(cron, zone)
     paid = list(lab.account("1").payments)
     assert json.loads(paid[0].body) == {"merchant": 1, "cents": 1000}
-    delete = documented("delete old rows of a batch")[0 if is_shedlock(lab) else 1].replace("NAME", BATCH)
+    task = "delete old rows in Java" if is_shedlock(lab) else "delete old rows in the other languages"
+    delete = documented(Recipe.BATCH, task).replace("NAME", BATCH)
 
     # All ticks are owed again, as if none had been recorded.
     for replica in "AB":
@@ -269,15 +270,29 @@ def any_text_can_be_a_merchants_id(lab: Lab) -> None:
         assert keys_of(lab, merchant).count(f"{BATCH}-{days[0]}/{merchant}") == 1, merchant
 
 
+def documented_sql(heading: str) -> str:
+    section = (Recipe.BATCH.folder / "README.md").read_text().split(f"## {heading}")[1]
+    return section.split("```sql")[1].split("```")[0].replace("?", "{}")
+
+
 def the_statement_for_a_balance_pays_it_once(lab: Lab) -> None:
     lab.stop("C")
     store(lab).sql("delete from work_rows; update merchants set payout_cents = 7")
-    statement = (EXAMPLES / "README.md").read_text().split("```sql")[1].split("```")[0].replace("?", "{}")
+    statement = documented_sql("Paying out a balance")
     for day in (1, 1, 2):
         store(lab).sql(statement.format(f"'{BATCH}'", f"'{BATCH}-{day}'", "now()"))
 
     assert store(lab).sql("select sum((payload::json ->> 'cents')::int) from work_rows") == str(7 * len(AWKWARD_IDS))
     assert store(lab).sql("select distinct payout_cents from merchants") == "0"
+
+
+def the_trigger_for_a_test_gives_each_tick_the_same_items(lab: Lab) -> None:
+    store(lab).sql("delete from work_rows; update merchants set payout_cents = 7")
+    store(lab).sql(documented_sql("Data for the test"))
+    for day in (1, 2):
+        store(lab).sql(documented_sql("Paying out a balance").format(f"'{BATCH}'", f"'{BATCH}-{day}'", "now()"))
+
+    assert store(lab).sql("select count(*) from work_rows") == str(2 * len(AWKWARD_IDS))
 
 
 OUTBOX_STAGES: list[list[Test]] = [
@@ -298,4 +313,5 @@ BATCH_STAGES: list[list[Test]] = [
     [a_repeated_tick_keeps_its_amounts_even_after_old_rows_are_deleted],
     [any_text_can_be_a_merchants_id],
     [the_statement_for_a_balance_pays_it_once],
+    [the_trigger_for_a_test_gives_each_tick_the_same_items],
 ]

@@ -27,6 +27,10 @@ class Recipe(Enum):
     BATCH = "claim-per-row-batch"
 
     @property
+    def folder(self) -> Path:
+        return EXAMPLES / self.value.removesuffix("-no-key")
+
+    @property
     def is_outbox(self) -> bool:
         return self in (Recipe.OUTBOX, Recipe.OUTBOX_NO_KEY)
 
@@ -151,7 +155,7 @@ def build_go(folder: Path) -> None:
 
 def build(recipe: Recipe, language: Language, folder: Path) -> Program:
     built = shutil.ignore_patterns("node_modules", "lib", "target", "app")
-    source = EXAMPLES / recipe.value.removesuffix("-no-key")
+    source = recipe.folder
     shutil.copytree(source if recipe is Recipe.SHEDLOCK else source / language.value, folder, ignore=built)
     if recipe is Recipe.OUTBOX_NO_KEY:
         drop_key(folder)

@@ -10,9 +10,10 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from processes import SERVER_USER, Process, free_port, is_open, running, until
-from programs import EXAMPLES, Program, output
+from programs import Program, Recipe, output
 
 PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
+DURABLE = "--appendonly yes --appendfsync always"
 
 
 def postgres_program(name: str) -> Path:
@@ -36,10 +37,11 @@ def postgres_server(folder: Path) -> Iterator[int]:
         yield port
 
 
-def documented(task: str) -> list[str]:
-    """The commands for Postgres and Redis in this row of the README's table."""
-    [row] = [line for line in (EXAMPLES / "README.md").read_text().splitlines() if line.startswith(f"| {task} |")]
-    return re.findall(r"`(.+?)`", row)
+def documented(recipe: Recipe, task: str) -> str:
+    """The command that the recipe's README gives for this task."""
+    row = re.search(rf"^\| {task} \| `(.+)` \|$", (recipe.folder / "README.md").read_text(), re.MULTILINE)
+    assert row, f"the README of {recipe.value} does not say how to {task}"
+    return row[1]
 
 
 class Postgres:
@@ -47,6 +49,7 @@ class Postgres:
 
     def __init__(self, program: Program, port: int, stack: ExitStack) -> None:
         self.port = port
+        self.recipe = program.recipe
         self.folder = program.folder
         self.stack = stack
         self.database = program.folder.name.replace("-", "_")
@@ -105,8 +108,7 @@ class Postgres:
         self.sql("update shedlock set lock_until = locked_at")
 
     def operate(self, task: str, job: str, time: int = 0) -> None:
-        statement = documented(task)[0].replace("ticks_leases", self.table)
-        self.sql(statement.replace("NAME", job).replace("TIME", str(time)))
+        self.sql(documented(self.recipe, task).replace("NAME", job).replace("TIME", str(time)))
 
     @contextmanager
     def locked(self) -> Iterator[None]:
@@ -123,6 +125,7 @@ class Redis:
 
     def __init__(self, program: Program, stack: ExitStack) -> None:
         self.port = free_port()
+        self.recipe = program.recipe
         self.folder = program.folder
         self.stack = stack
         self.prefix = "ticks:lease:" if program.recipe.is_lease else "ticks:claim:"
@@ -134,7 +137,7 @@ class Redis:
         return self.stack.enter_context(running(command.split(), folder / "redis.log"))
 
     def start(self) -> None:
-        self.process = self.launch(self.port, self.folder, "--appendonly yes --appendfsync always")
+        self.process = self.launch(self.port, self.folder, DURABLE)
         until("Redis", lambda: is_open(self.port) and self.call("PING") == "PONG")
 
     def switch_over(self) -> None:
@@ -143,7 +146,7 @@ class Redis:
         self.folder /= "standby"
         self.folder.mkdir()
         self.call("CONFIG", "SET", "repl-diskless-sync-delay", "0")
-        self.process = self.launch(int(port), self.folder, f"--appendonly yes --replicaof 127.0.0.1 {self.port}")
+        self.process = self.launch(int(port), self.folder, f"{DURABLE} --replicaof 127.0.0.1 {self.port}")
         until("the standby", lambda: self.call("FAILOVER", "TO", "127.0.0.1", port) == "OK")
         self.port = int(port)
         until("the new primary", lambda: self.call("ROLE").startswith("master"))
@@ -171,5 +174,5 @@ class Redis:
         self.call("DEL", self.prefix + job)
 
     def operate(self, task: str, job: str, time: int = 0) -> None:
-        command = documented(task)[1].replace("ticks:lease:NAME", self.prefix + job).replace("TIME", str(time))
+        command = documented(self.recipe, task).replace("NAME", job).replace("TIME", str(time))
         self.call(*command.replace("NOW", self.call("TIME").split()[0]).split())

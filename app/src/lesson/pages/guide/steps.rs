@@ -118,7 +118,8 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Batch, _))) => {
             "Put your call in place of the one to the lab’s bank, and your query in place of the one on `merchants`. After \
              an outage it runs once for each missed tick, so select by the tick’s date. For the test, create your table \
-             and a few rows in the download’s `merchants.sql`."
+             and a few rows in the download’s `merchants.sql`. Every tick of the test must find the same items there. \
+             `examples/claim-per-row-batch/README.md` shows how, if your query changes the rows or selects by date."
         }
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Outbox, _))) => {
             "Call its function that adds a row wherever you now write to your outbox. Put your call in place of the one to \
@@ -170,8 +171,9 @@ fn start_step(job: &JobProfile) -> RecipeStep {
 
 fn test_step(job: &JobProfile, name: &str, download: String) -> RecipeStep {
     let help = " has all these files, and an `aegis.toml` that scales your times down. The test needs no database of \
-                yours, and takes a few minutes. To test again after you have put your work in, keep the call to the lab’s \
-                bank whenever `AEGIS_JOB_URL` is set. In a checkout, `aegis` is the full path of `scripts/aegis`.";
+                yours. It waits for real timeouts, so allow about ten minutes. To test again after you have put your \
+                work in, keep the call to the lab’s bank whenever `AEGIS_JOB_URL` is set. In a checkout, `aegis` is the \
+                full path of `scripts/aegis`.";
     let help_html =
         static_html(|| view! { <a href=download download="">"The download"</a>{with_code(help)} }.into_any());
     let (_, build) = job.language.project_file_and_command();
@@ -194,12 +196,14 @@ fn duties(job: &JobProfile) -> AnyView {
             view! { "Then go through "<a href=NOT_IN_EFFECT>"the ways in which the lock can have no effect"</a>"." }
                 .into_any()
         }
-        Recommendation::Recipe(RecipeVariant { recipe: Recipe::Rows(..), .. }) => with_code(
-            "`examples/README.md` has the statements that settle a row, delete old ones, and pay out a balance.",
-        ),
         Recommendation::NoLock | Recommendation::NoRecipe => return ().into_any(),
-        Recommendation::Recipe(_) => {
-            with_code("`examples/README.md` says how to skip a tick, run one now, and test your own copy.")
+        Recommendation::Recipe(RecipeVariant { recipe, .. }) => {
+            let tasks = match recipe {
+                Recipe::Rows(RowSource::Outbox, _) => "settle a row, send one again, and delete old ones",
+                Recipe::Rows(RowSource::Batch, _) => "pay out a balance, settle a row, and delete old ones",
+                _ => "skip a tick, run one now, and test your own copy",
+            };
+            with_code(&format!("`examples/{}/README.md` says how to {tasks}.", recipe.folder()))
         }
     };
     let duties = job.precautions().into_iter().map(duty).collect_view();

@@ -26,6 +26,21 @@ pub enum Recipe {
     Rows(RowSource, KeySupport),
 }
 
+impl Recipe {
+    /// Its folder in `examples/`.
+    pub fn folder(self) -> &'static str {
+        match self {
+            Recipe::Lease(JobStore::Postgres, _) => "database-lease",
+            Recipe::Claim(JobStore::Postgres) => "claim-per-tick",
+            Recipe::Lease(JobStore::Redis, _) => "redis-lease",
+            Recipe::Claim(JobStore::Redis) => "redis-claim",
+            Recipe::Rows(RowSource::Outbox, _) => "claim-per-row",
+            Recipe::Rows(RowSource::Batch, _) => "claim-per-row-batch",
+            Recipe::Finale => "shedlock",
+        }
+    }
+}
+
 /// Who adds the rows of [`Recipe::Rows`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RowSource {
@@ -143,15 +158,10 @@ impl RecipeVariant {
 
     /// The name for `aegis app example`, such as `redis-lease-go-no-key`.
     pub fn name(self) -> String {
-        let folder = match self.recipe {
-            Recipe::Lease(JobStore::Postgres, _) => "database-lease",
-            Recipe::Claim(JobStore::Postgres) => "claim-per-tick",
-            Recipe::Lease(JobStore::Redis, _) => "redis-lease",
-            Recipe::Claim(JobStore::Redis) => "redis-claim",
-            Recipe::Rows(RowSource::Outbox, _) => "claim-per-row",
-            Recipe::Rows(RowSource::Batch, _) => "claim-per-row-batch",
-            Recipe::Finale => return "shedlock".to_owned(),
-        };
+        let folder = self.recipe.folder();
+        if self.recipe == Recipe::Finale {
+            return folder.to_owned();
+        }
         format!("{folder}-{}{}", self.language.name(), if self.drops_key() { "-no-key" } else { "" })
     }
 
@@ -259,6 +269,21 @@ mod tests {
 
             assert!(with.pop().unwrap().text.contains("exactly-once") && without.pop().unwrap().text.contains(promise));
             assert_eq!(with, without);
+        }
+    }
+
+    #[test]
+    fn each_recipe_has_a_readme_that_names_the_files_to_copy() {
+        for variant in RecipeVariant::all().filter(|variant| variant.language == RecipeLanguage::Java) {
+            let path = format!("{}/../../examples/{}/README.md", env!("CARGO_MANIFEST_DIR"), variant.recipe.folder());
+            let readme = std::fs::read_to_string(&path).unwrap();
+
+            let is_copied =
+                |file: &RecipeFile| matches!(file.role, FileRole::Job | FileRole::Helper | FileRole::Tables);
+            for file in variant.files().into_iter().filter(is_copied) {
+                let name = file.name().trim_end_matches(".java");
+                assert!(readme.contains(&format!("`{name}")), "{name} in {path}");
+            }
         }
     }
 
