@@ -21,6 +21,8 @@ pub struct Imported {
     pub drafts: u64,
     /// Drafts that are kept beside the learner's own.
     pub replaced_drafts: u64,
+    /// Drafts that were not added, because their exercise's list of replaced drafts is full.
+    pub drafts_left_out: u64,
 }
 
 impl Imported {
@@ -37,10 +39,16 @@ impl Imported {
         let added = kinds.into_iter().filter(|(count, ..)| *count > 0);
         let added: Vec<_> =
             added.map(|(count, one, many)| format!("{count} {}", if count == 1 { one } else { many })).collect();
-        if added.is_empty() {
-            return "Nothing was added. You already have everything in this file.".to_owned();
+        let summary =
+            if added.is_empty() { "Nothing was added.".to_owned() } else { format!("Added: {}.", added.join(", ")) };
+
+        match self.drafts_left_out {
+            0 if added.is_empty() => format!("{summary} You already have everything in this file."),
+            0 => summary,
+            count => {
+                format!("{summary} “Replaced drafts” had no room for {count} of the file’s drafts, so keep the file.")
+            }
         }
-        format!("Added: {}.", added.join(", "))
     }
 }
 

@@ -141,12 +141,14 @@ async fn import_drafts(
     let known: Vec<String> = known.bind(learner).bind(exercise.slug).fetch_all(&mut *transaction).await?;
     let is_new = |text: &String| !known.contains(text);
 
-    // The file's own replaced drafts only fill the room that is left, so that they push out none of the learner's.
-    let room = (MAX_REPLACED + 1).saturating_sub(known.len() + usize::from(is_new(draft)));
-    let older: Vec<_> =
-        saved.replaced.iter().filter(|old| is_new(&old.text)).map(|old| (&old.text, old.kept_at)).collect();
-    let newest = is_new(draft).then(|| (draft, Utc::now()));
-    for (text, at) in older[older.len().saturating_sub(room)..].iter().copied().chain(newest) {
+    let oldest_first = saved.replaced.iter().map(|old| (&old.text, old.kept_at)).chain([(draft, Utc::now())]);
+    let texts: Vec<_> = oldest_first.filter(|(text, _)| is_new(text)).collect();
+
+    // The file's texts only fill the room that is left, so that they push out none of the learner's.
+    let room = (MAX_REPLACED + 1).saturating_sub(known.len());
+    let (left_out, kept) = texts.split_at(texts.len().saturating_sub(room));
+    imported.drafts_left_out += left_out.len() as u64;
+    for &(text, at) in kept {
         imported.replaced_drafts += u64::from(drafts::keep_replaced(transaction, learner, exercise, text, at).await?);
     }
     Ok(())

@@ -11,6 +11,7 @@ use app::ui::import::Imported;
 use course::homework::keep;
 use nix::sys::signal::Signal;
 use serde_json::{Value, json};
+use server::control::drafts::MAX_REPLACED;
 
 use super::puzzles::{PuzzleClient, solve_move_by_move};
 use super::{finale, scenes};
@@ -117,6 +118,25 @@ fn each_page_shows_the_same_on_another_server_and_an_older_file_changes_nothing(
         assert_eq!(import(&learner, file), Imported::default());
         assert_eq!(learner.json::<Value>(PATH), latest);
     }
+}
+
+#[test]
+fn an_import_pushes_no_draft_out_of_a_full_list() {
+    let lab = Served::start();
+    let (old, new) = (Learner::new(&lab), Learner::new(&lab));
+    old.draft("keep", "# from the file");
+    assert!((0..=MAX_REPLACED).all(|number| new.draft("keep", &format!("# text {number}.")).status == 200));
+    let replaced = || {
+        let draft: DraftState = new.json("/api/homework/keep/draft");
+        draft.replaced.into_iter().map(|line| line.excerpt).collect::<Vec<_>>()
+    };
+    let before = replaced();
+
+    let imported = import(&new, &old.json(PATH));
+
+    assert_eq!((before.len(), replaced()), (MAX_REPLACED, before));
+    assert_eq!(imported, Imported { drafts_left_out: 1, ..Imported::default() });
+    assert!(imported.summary().contains("no room for 1 of the file’s drafts"));
 }
 
 #[test]
