@@ -114,14 +114,16 @@ impl Control {
     }
 
     /// The runs of a learner, newest first. `limit` applies to each kind of run separately, so that the many runs of
-    /// the failure matrix cannot push other runs out of the list.
+    /// the failure matrix cannot push other runs out of the list. Runs that the learner has named or imported are always
+    /// listed.
     pub async fn list_runs(&self, owner: &str, limit: u32) -> Result<Vec<StoredRun>, LabError> {
         Ok(sqlx::query_as(
             "select * from ( \
                  select *, row_number() over ( \
                      partition by split_part(tag, '/', 1) order by started_at desc, ended_at desc, id \
                  ) from runs where owner = $1 \
-             ) as numbered where row_number <= $2 order by started_at desc, ended_at desc, id",
+             ) as numbered where row_number <= $2 or imported or id in (select run from run_names) \
+             order by started_at desc, ended_at desc, id",
         )
         .bind(owner)
         .bind(i64::from(limit))

@@ -70,6 +70,11 @@ async fn runs_and_progress_survive_a_restart_of_the_lab() {
     let listed = control.list_runs("ann", 10).await.unwrap();
     assert_eq!(listed.iter().map(|run| run.id.as_str()).collect::<Vec<_>>(), ["2", "1"]);
     assert_eq!(control.list_runs("ann", 1).await.unwrap().len(), 1);
+
+    control.name_run("1", "worth keeping").await.unwrap();
+    control.save_run(&StoredRun { imported: true, ..run("5", Some("ann"), 0) }, "").await.unwrap();
+    let listed = control.list_runs("ann", 1).await.unwrap();
+    assert_eq!(listed.iter().map(|run| run.id.as_str()).collect::<Vec<_>>(), ["2", "1", "5"]);
     second.close().await;
 }
 
