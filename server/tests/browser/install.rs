@@ -45,8 +45,13 @@ async fn lab_works_from_the_deb() {
 
     // Put only fake programs in `PATH`, so that the package's scripts create no real user and delete nothing.
     let fakes = empty_folder();
-    let scripts =
-        [("getent", "exit 2"), ("adduser", "echo adduser \"$@\""), ("rm", "echo rm \"$@\""), ("systemctl", "")];
+    let scripts = [
+        ("getent", "exit 2"),
+        ("adduser", "echo adduser \"$@\""),
+        ("rm", "echo rm \"$@\""),
+        ("systemctl", ""),
+        ("stat", "echo $OWNER"),
+    ];
     for (name, script) in scripts {
         let path = fakes.path().join(name);
         fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
@@ -54,9 +59,14 @@ async fn lab_works_from_the_deb() {
     }
     let calls = output_of(Command::new(root.path().join("DEBIAN/postinst")).arg("configure").env("PATH", fakes.path()));
     assert!(calls.starts_with("adduser --system") && calls.ends_with(" aegis\n"), "{calls}");
-    for (action, calls) in [("upgrade", ""), ("remove", ""), ("purge", "rm -rf /var/lib/aegis\n")] {
+    for (action, owner, calls) in [
+        ("upgrade", "aegis", ""),
+        ("remove", "aegis", ""),
+        ("purge", "root", ""),
+        ("purge", "aegis", "rm -rf /var/lib/aegis\n"),
+    ] {
         let mut postrm = Command::new(root.path().join("DEBIAN/postrm"));
-        assert_eq!(output_of(postrm.arg(action).env("PATH", fakes.path())), calls, "{action}");
+        assert_eq!(output_of(postrm.arg(action).env("OWNER", owner).env("PATH", fakes.path())), calls, "{action}");
     }
 
     check_unit(&root.path().join("usr/lib/systemd/system/aegis.service"));
