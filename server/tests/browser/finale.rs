@@ -99,6 +99,8 @@ async fn fix_the_job(learner: Learner) {
     scores(&learner, "key", "6 of 6").await;
     learner.wait_for_text(".fix-nights header", "12 jobs, 11 bank calls").await;
     learner.wait_for_text(".fix-review", "The key alone pays every night once.").await;
+    learner.follow(".fix-tools [href*='on=lock,']:not([hidden])").await;
+    learner.wait_for_text(".fix-nights header", "9 jobs, 8 bank calls").await;
     learner.navigate_by(".fix-tools [href$=in-effect]").await;
     learner.wait_for_text("details[open]", "@EnableSchedulerLock").await;
     learner.follow("main a[href='/lesson/fix']").await;

@@ -16,7 +16,7 @@ pub const FIRST_CHOICE: [(&str, &str); 4] =
 
 pub const INTRO: &str = "A colleague wants to copy your fix for another job, so the controls start with your renewed \
     lease and your key. Does that work here too?";
-pub const HINT: &str = "A lease locks the whole job. Which lock has a row for each tick instead?";
+pub const HINT: &str = "A lease locks the whole job, and so does the row lock. Which lock claims each tick by itself?";
 pub const HEADLINE: &str = "The right lock depends on the job.";
 pub const CONCLUSION: &str = "Your lease keeps all runs of a job apart, and this job needs the opposite. A claim locks \
     one tick, so the replicas share the work. The same goes for rows, such as invoices or mails: claim each one. If the \

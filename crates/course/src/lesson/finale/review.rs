@@ -77,8 +77,7 @@ impl Review {
                  on a night when A is alive and well, and you can stop that too."
             }
             (true, true) => {
-                "The lock saves work, the retry makes sure that the tick is paid, and the key makes a repeat harmless. \
-                 Our example job goes further: on every run, it checks the done mark inside the lock."
+                "The lock saves work, the retry makes sure that the tick is paid, and the key makes a repeat harmless."
             }
             (false, false) => "Each replica has its own timer, and neither knows of the other. Turn on a switch.",
             _ if is_twice(Incident::LongJob) => {
