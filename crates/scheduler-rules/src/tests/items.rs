@@ -95,6 +95,15 @@ fn each_item_of_a_poller_is_paid_once_late_twice_or_never() {
 }
 
 #[test]
+fn an_item_that_is_paid_again_after_the_next_strike_counts_for_its_own() {
+    let mut log = poller(&TICKS, &TICKS);
+    log.strike(30.0, Strike::InJob, "A").strike(40.0, Strike::InJob, "B");
+    log.item("3").job("A", 30.0, 45.0..46.0, JobEnd::Pays);
+
+    assert_report_has(Trial::Pause, log.verdict(), &["item `3` of 00:00:30 was paid twice", "The fault had struck A"]);
+}
+
+#[test]
 fn a_poller_is_not_blamed_for_items_that_were_never_added() {
     let with_gap = ticks_but(&[30.0]);
     assert_eq!(poller(&with_gap, &with_gap).verdict().summary(), "once");

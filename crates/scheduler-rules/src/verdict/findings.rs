@@ -250,7 +250,15 @@ impl<'a> JudgedRun<'a> {
             if self.history.profile.is_poller && all.len() == self.history.payments.len() {
                 sentence += " No other item was paid.";
             }
-            TickFinding { kind: FindingKind::Twice, tick_ms: last.slot.fire_ms, at_ms: last.at_ms, sentence }
+
+            // A poller's next strike does not wait until the claim on this item has run out.
+            let tick_ms = last.slot.fire_ms;
+            let own_strike = self.history.strikes.iter().find(|strike| strike.tick_ms == tick_ms);
+            let at_ms = match own_strike {
+                Some(strike) if self.history.profile.is_poller => strike.at_ms.min(last.at_ms),
+                _ => last.at_ms,
+            };
+            TickFinding { kind: FindingKind::Twice, tick_ms, at_ms, sentence }
         })
     }
 
