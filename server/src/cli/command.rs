@@ -22,6 +22,12 @@ pub const EXIT_USAGE: u8 = 2;
 /// Exit code: the result is inconclusive, or the lab itself failed.
 pub const EXIT_INCONCLUSIVE: u8 = 3;
 
+/// The exit code of two results together. A failure goes first, because a build that tolerates an inconclusive run
+/// must not pass with it.
+pub fn worse_exit_code(one: u8, other: u8) -> u8 {
+    if one == EXIT_MISMATCH || other == EXIT_MISMATCH { EXIT_MISMATCH } else { one.max(other) }
+}
+
 /// Read a file, or standard input if its name is `-`. Reads at most `max_bytes`, because devices and pipes may be
 /// endless.
 pub fn contents(file: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {

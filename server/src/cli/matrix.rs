@@ -28,7 +28,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
+use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, worse_exit_code};
 use super::junit::{self, JunitCase};
 use super::lock_options::{LockOptions, Programs};
 use super::tester::{self, Recordings, TesterOptions};
@@ -250,7 +250,7 @@ async fn measure(args: Args, selection: MatrixSelection, lab: Arc<Lab>, cancel: 
 struct MatrixReport {
     matrix: Matrix,
     recordings: Recordings,
-    /// The highest exit code of all cells.
+    /// The worst exit code of all cells.
     status: u8,
 }
 
@@ -285,7 +285,7 @@ impl tester::TestReport for MatrixReport {
         let matrix = &self.matrix;
         let misses_requirement = matrix.cells.iter().any(|measured| matrix.misses_requirement(measured))
             || matrix.rejected_locks().next().is_some();
-        if misses_requirement { self.status.max(EXIT_MISMATCH) } else { self.status }
+        if misses_requirement { EXIT_MISMATCH } else { self.status }
     }
 }
 
@@ -314,7 +314,7 @@ fn summary(cells: &[MeasuredCell]) -> String {
 struct CellCollector {
     folder: PathBuf,
     bar: ProgressBar,
-    /// The highest exit code of all cells.
+    /// The worst exit code of all cells.
     status: u8,
     measured: Vec<MeasuredCell>,
 }
@@ -328,7 +328,7 @@ impl CellCollector {
             Err(error) => return self.report_error(format_args!("a cell was aborted: {error}")),
         };
         self.bar.set_message(format!("{} · {}", cell.cell.fault.title, cell.cell.strategy));
-        self.status = self.status.max(exit_code_of(&cell));
+        self.status = worse_exit_code(self.status, exit_code_of(&cell));
         if let Err(error) = save_runs(&self.folder, &cell) {
             self.report_error(error);
         }
@@ -337,7 +337,7 @@ impl CellCollector {
 
     fn report_error(&mut self, why: impl Display) {
         self.bar.suspend(|| output::error(why));
-        self.status = EXIT_INCONCLUSIVE;
+        self.status = worse_exit_code(self.status, EXIT_INCONCLUSIVE);
     }
 }
 

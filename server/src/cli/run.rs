@@ -22,7 +22,7 @@ use scenario::{FileProblem, MAX_BYTES, Scenario};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
+use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE, worse_exit_code};
 use super::run_report;
 
 /// Options of `aegis run`. The usage line is written by hand, because clap would show options that are set by
@@ -187,7 +187,7 @@ async fn run_all(
         output::error(format_args!(
             "interrupted after {printed_count} of {planned} runs had finished; the others have no result"
         ));
-        status = EXIT_INCONCLUSIVE;
+        status = worse_exit_code(status, EXIT_INCONCLUSIVE);
     }
     lab.close().await;
     status
@@ -212,7 +212,7 @@ impl RunCollector<'_> {
             Ok((nth, file, finished)) => drop(self.out_of_order.insert(nth, (file, finished))),
             Err(error) => {
                 output::error(format_args!("a run ended with an internal error: {error}"));
-                self.status = EXIT_INCONCLUSIVE;
+                self.status = worse_exit_code(self.status, EXIT_INCONCLUSIVE);
             }
         }
         while let Some((file, finished)) = self.out_of_order.remove(&self.next_to_print) {
@@ -247,13 +247,13 @@ impl RunCollector<'_> {
                 };
                 self.not_passed.push(format!("{file}{conditions} ({})", label.words()));
             }
-            self.status = self.status.max(print_and_record(self.args, file, finished));
+            self.status = worse_exit_code(self.status, print_and_record(self.args, file, finished));
             self.printed_count += 1;
         }
     }
 }
 
-/// Prints and records one run, and returns its exit status. `aegis run` exits with the highest status of all runs.
+/// Prints and records one run, and returns its exit status.
 fn print_and_record(args: &Args, file: &str, finished: Finished) -> u8 {
     let status = match finished.outcome {
         // A scenario without expectations proves nothing, so do not exit with success.
@@ -276,7 +276,7 @@ fn print_and_record(args: &Args, file: &str, finished: Finished) -> u8 {
             Ok(()) => status,
             Err(error) => {
                 output::error(format_args!("{}: {error}", folder.display()));
-                EXIT_INCONCLUSIVE
+                worse_exit_code(status, EXIT_INCONCLUSIVE)
             }
         },
         None => status,

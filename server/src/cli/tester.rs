@@ -13,7 +13,7 @@ use engine::run::export::Export;
 use indicatif::{ProgressBar, ProgressStyle};
 use testers::matrix::report::default_folder;
 
-use super::command::EXIT_INCONCLUSIVE;
+use super::command::{EXIT_INCONCLUSIVE, worse_exit_code};
 use super::junit::{self, JunitCase};
 use crate::matrix::address::recorded_url;
 
@@ -95,7 +95,7 @@ impl TesterOptions {
             && let Err(error) = junit::write(file, &report.cases())
         {
             output::error(format_args!("{}: {error}", file.display()));
-            return EXIT_INCONCLUSIVE;
+            return worse_exit_code(report.exit_code(), EXIT_INCONCLUSIVE);
         }
         report.exit_code()
     }

@@ -44,6 +44,25 @@ fn assert_harmless(text: &str) {
 }
 
 #[test]
+fn a_run_that_proves_nothing_hides_no_failed_run() {
+    let open = "name = 'open'
+        title = 'One payment'
+        setup = { strategy = 'none', replicas = ['A'] }
+        step = [{ fire = { schedule = 'settle-invoices' } }, { advance = { replica = 'A', until = 'done' } }]";
+    let wrong = format!("{}\nexpect = {{ effects_per_slot = 2 }}", open.replace("open", "wrong"));
+    let folder = folder_with(&[("open.toml", open), ("wrong.toml", &wrong)]);
+
+    aegis(&folder, 3, "run open.toml");
+    aegis(&folder, 1, "run open.toml wrong.toml");
+    aegis(&folder, 1, "run wrong.toml open.toml");
+}
+
+#[test]
+fn the_guides_download_must_be_unzipped() {
+    assert!(aegis(&folder_with(&[("job.zip", "PK")]), 2, "app test job.zip").contains("unzip it"));
+}
+
+#[test]
 fn zone_after_an_expression_is_never_dropped() {
     let catalog = "[[schedule]]\nname = 'a'\ncron = '@daily Europe/Zagreb'";
     let folder = folder_with(&[("jobs.toml", catalog), ("crontab", "0 22 * * * Europe/Zagreb backup.sh")]);

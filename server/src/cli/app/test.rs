@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::file;
 use super::report::{AppReport, html};
 use crate::application::files::RunFiles;
-use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_USAGE};
+use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_USAGE};
 use crate::cli::tester::{self, TesterOptions};
 use crate::cli::waiting;
 use crate::matrix::address::lab_url;
@@ -85,7 +85,7 @@ impl Args {
             Ok(()) => status,
             Err(error) => {
                 output::error(error);
-                if status == EXIT_MISMATCH { status } else { EXIT_INCONCLUSIVE }
+                command::worse_exit_code(status, EXIT_INCONCLUSIVE)
             }
         }
     }
