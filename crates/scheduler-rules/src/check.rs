@@ -192,6 +192,12 @@ pub fn warnings(history: &History) -> Vec<String> {
     warnings
 }
 
+/// Whether the replicas agree without ever using a store of the lab, as with a lock file. That may work on one machine
+/// only, so a pass says nothing about two.
+pub fn has_outside_lock(history: &History) -> bool {
+    history.problem_text(AppProblem::SharesSomething).is_some() && used_stores(history).is_empty()
+}
+
 /// The text of [`AppProblem::OutsideConnection`].
 pub fn outside_connection(replica: &str, peer: SocketAddr) -> String {
     format!(

@@ -19,6 +19,9 @@ use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE}
 use crate::cli::junit::{self, JunitCase};
 use crate::cli::tester;
 
+const OUTSIDE_LOCK: &str =
+    "INCONCLUSIVE: The replicas share something outside the lab, which two machines may not share.";
+
 pub(super) struct AppReport<'a> {
     pub application: &'a Application,
     pub verdicts: BTreeMap<Trial, AppVerdict>,
@@ -26,6 +29,8 @@ pub(super) struct AppReport<'a> {
     pub flaw: Option<String>,
     /// What makes the results doubtful, such as a store that gets no faults.
     pub warnings: Vec<String>,
+    /// Whether the replicas agree through something that is not part of the test, such as a lock file.
+    pub has_outside_lock: bool,
     /// The faults that had no result yet when the user stopped the test.
     pub interrupted_trials: BTreeSet<Trial>,
     pub has_unsaved_run: bool,
@@ -47,6 +52,7 @@ impl<'a> AppReport<'a> {
             verdicts: BTreeMap::new(),
             flaw: None,
             warnings: Vec::new(),
+            has_outside_lock: false,
             interrupted_trials: BTreeSet::new(),
             has_unsaved_run: false,
             requirement: Requirement::new(application.profile.promise, &[]),
@@ -59,11 +65,16 @@ impl<'a> AppReport<'a> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        if self.flaw.is_none() {
-            return self.requirement.conclusion(&self.verdicts);
+        let inconclusive = |text: &str| Conclusion { standing: Standing::Inconclusive, text: text.to_owned() };
+        if self.flaw.is_some() {
+            return inconclusive("INCONCLUSIVE: Nothing was measured, because the set-up has a flaw.");
         }
-        let text = "INCONCLUSIVE: Nothing was measured, because the set-up has a flaw.".to_owned();
-        Conclusion { standing: Standing::Inconclusive, text }
+
+        let conclusion = self.requirement.conclusion(&self.verdicts);
+        if self.has_outside_lock && conclusion.standing != Standing::Failed {
+            return inconclusive(OUTSIDE_LOCK);
+        }
+        conclusion
     }
 
     fn advice(&self) -> AppAdvice {
@@ -165,7 +176,12 @@ impl tester::TestReport for AppReport<'_> {
                     .collect(),
             }
         };
-        self.verdicts.iter().map(case).collect()
+        let mut cases: Vec<JunitCase> = self.verdicts.iter().map(case).collect();
+        if self.has_outside_lock {
+            let lines = [OUTSIDE_LOCK.to_owned()].into_iter().chain(self.warning_lines()).collect();
+            cases.push(JunitCase { class, name: "set-up".to_owned(), verdict: junit::JunitStatus::Error, lines });
+        }
+        cases
     }
 
     /// A failed requirement goes first, because a build that tolerates an inconclusive run must not pass with it.

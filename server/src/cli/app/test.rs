@@ -196,6 +196,7 @@ async fn measure<'a>(
             }
             if trial == Trial::Healthy {
                 report.warnings = measured.history().iter().flat_map(check::warnings).collect();
+                report.has_outside_lock = measured.history().iter().any(check::has_outside_lock);
             }
             let is_requested = applicable.contains(&trial);
             if !is_requested && has_no_finding(&measured.verdict) {

@@ -114,5 +114,15 @@ fn replicas_that_share_nothing_get_no_warning() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn runs_that_would_take_each_others_locks_go_one_after_the_other() {
-    with_file_lock().run(0, "app test --require healthy,kill-after-effect");
+    let text = with_file_lock().run(3, "app test --require healthy,kill-after-effect");
+    assert_says(&text, &["paid once: healthy, kill-after-effect"]);
+}
+
+#[test]
+#[ignore = "scripts/test --all"]
+fn a_lock_that_only_one_machine_may_have_does_not_pass() {
+    let folder = with_file_lock();
+    let text = folder.run(3, "app test --faults healthy --junit report.xml");
+    assert!(text.contains("INCONCLUSIVE: The replicas share something") && !text.contains("PASSED"), "{text}");
+    assert_says(&folder.read("report.xml"), &[r#"failures="0" errors="1""#]);
 }
