@@ -114,6 +114,16 @@ impl Recordings {
         self.url.is_some()
     }
 
+    /// This name, with a number if an earlier test has saved a file under it.
+    pub fn unused_stem(&self, stem: &str) -> String {
+        let (mut unused, mut number) = (stem.to_owned(), 1);
+        while ["json", "toml"].iter().any(|extension| self.folder.join(format!("{unused}.{extension}")).exists()) {
+            number += 1;
+            unused = format!("{stem}.{number}");
+        }
+        unused
+    }
+
     /// What stands before and after a run's name in its link or file.
     pub fn affixes(&self) -> (String, &'static str) {
         self.url.clone().map_or_else(|| (self.folder.join("").display().to_string(), ".json"), |url| (url, ""))

@@ -220,9 +220,9 @@ async fn play(
     }
 }
 
-/// Writes a finding's run and its scenario file, replacing those of an earlier test.
+/// Writes a finding's run and its scenario file. Those of an earlier test stay, because they are regression tests.
 fn save_finding(finding: &LockFinding, lock: &str, recordings: &Recordings) -> Result<SavedFiles, String> {
-    let stem = format!("{}--own.{lock}", finding.scenario.name);
+    let stem = recordings.unused_stem(&format!("{}--own.{lock}", finding.scenario.name));
     let run = Export::new(finding.scenario.clone(), finding.events.clone());
     let file = tester::save_run(&recordings.folder, &stem, &run)?.with_extension("toml");
     let text = format!("# {}\n{}", report::reliability(finding.replays), finding.scenario.to_toml());
@@ -232,6 +232,7 @@ fn save_finding(finding: &LockFinding, lock: &str, recordings: &Recordings) -> R
 
 /// Writes the run that gave a warning, and returns its link or file.
 fn save_warning(warning_run: &WarningRun, stem: &str, recordings: &Recordings) -> Result<String, String> {
+    let stem = &recordings.unused_stem(stem);
     tester::save_run(&recordings.folder, stem, &Export::new(warning_run.scenario.clone(), warning_run.events.clone()))?;
     Ok(recordings.locate_event(stem, warning_run.warning.seq))
 }

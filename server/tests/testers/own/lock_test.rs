@@ -43,6 +43,12 @@ fn release_in_two_requests_is_found_and_its_run_and_regression_test_work() {
     );
     folder.run(0, &format!("run {file} --lock mine='python3 planted.py redis'"));
 
+    // A later test leaves the regression test as it is.
+    fs::write(file, "# edited").unwrap();
+    let again = finding(&folder, "", "redis look-then-del");
+    assert!(again["scenario"] != found["scenario"] && again["run"] != found["run"], "{again:#}");
+    assert_eq!(fs::read_to_string(file).unwrap(), "# edited");
+
     let path = found["run"].as_str().unwrap().strip_prefix("http://localhost:3000").unwrap();
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
     let answer = lab.get(path);
