@@ -5,6 +5,8 @@
 //! race--app.demo.json     began--app.demo.txt       the first test
 //! race--app.demo.2.json   began--app.demo.2.txt     the second
 //! ```
+//!
+//! In the folder that the lab serves, a random part follows the number, as in `race--app.demo.1.9f86d081884c7d65.json`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -51,16 +53,25 @@ impl RunFiles {
 
     /// The names for a new test.
     pub fn next_test(self) -> RunNames {
-        match self.newest.values().map(|(number, _)| *number).max() {
-            Some(last) => RunNames(format!("{}.{}", self.ending, last.saturating_add(1))),
-            None => RunNames(self.ending),
+        match self.next_number() {
+            1 => RunNames(self.ending),
+            number => RunNames(format!("{}.{number}", self.ending)),
         }
+    }
+
+    /// Names that no visitor of the lab can guess. A run has the application's output, which can hold secrets.
+    pub fn next_served_test(self) -> RunNames {
+        RunNames(format!("{}.{}.{:016x}", self.ending, self.next_number(), rand::random::<u64>()))
+    }
+
+    fn next_number(&self) -> u32 {
+        self.newest.values().map(|(number, _)| number.saturating_add(1)).max().unwrap_or(1)
     }
 }
 
 fn fault_and_number(file: &Path, ending: &str) -> Option<(String, u32)> {
     let (fault, rest) = file.file_stem()?.to_str()?.split_once(ending)?;
-    let number = if rest.is_empty() { 1 } else { rest.strip_prefix('.')?.parse().ok()? };
+    let number = if rest.is_empty() { 1 } else { rest.strip_prefix('.')?.split('.').next()?.parse().ok()? };
     Some((fault.to_owned(), number))
 }
 

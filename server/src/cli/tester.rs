@@ -1,8 +1,10 @@
 //! What `aegis matrix`, `aegis lock test` and `aegis app test` have in common: their options, their progress bar, and
 //! the writing of reports and runs.
 
+use std::fs::Permissions;
 use std::io::Read;
 use std::num::NonZeroUsize;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
@@ -82,10 +84,15 @@ impl TesterOptions {
     }
 
     pub fn recordings(&self, lab: &Lab) -> Recordings {
-        match &self.record {
-            Some(folder) => Recordings { folder: folder.clone(), url: None },
-            None => Recordings { folder: default_folder(lab), url: Some(recorded_url(lab.data_dir().root())) },
+        if let Some(folder) = &self.record {
+            return Recordings { folder: folder.clone(), url: None };
         }
+
+        // The runs can hold secrets, and root's data folder is open to other users. A folder that cannot be written is
+        // reported when the first run is saved.
+        let folder = default_folder(lab);
+        _ = fs::create_dir_all(&folder).and_then(|()| fs::set_permissions(&folder, Permissions::from_mode(0o700)));
+        Recordings { folder, url: Some(recorded_url(lab.data_dir().root())) }
     }
 
     /// Prints the report, writes it for JUnit, and returns the exit code.

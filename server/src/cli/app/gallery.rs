@@ -176,7 +176,7 @@ impl GalleryTest {
                 output::error(format_args!("{name}: {forecast}"));
             }
         };
-        let names = RunFiles::list(&default_folder(&self.lab), &task.application).next_test();
+        let names = RunFiles::list(&default_folder(&self.lab), &task.application).next_served_test();
         let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial, &names)));
         let (results, ()) =
             tokio::join!(waiting::with_status(|| format!("{name}: {}", prepared.awaited()), runs), forecast);

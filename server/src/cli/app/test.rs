@@ -141,7 +141,8 @@ async fn measure<'a>(
 ) -> AppReport<'a> {
     let trials = args.trials();
     let recordings = args.tester.recordings(lab);
-    let names = RunFiles::list(&recordings.folder, application).next_test();
+    let files = RunFiles::list(&recordings.folder, application);
+    let names = if recordings.are_served() { files.next_served_test() } else { files.next_test() };
     let mut report = AppReport {
         requirement: Requirement::new(application.profile.promise, &args.require),
         any_run: recordings.locate(&names.stem("FAULT")),

@@ -141,6 +141,7 @@ fn page_follows_later_tests_and_names_the_results_of_earlier_ones() {
     test(1, "kill-after-effect");
     assert_eq!(page()["rows"][0]["shown"]["summary"], "twice");
     assert!(!page()["answer"].to_string().contains("before your latest test"));
+    let first = page()["rows"][0]["recorded"]["stem"].as_str().unwrap().to_owned();
 
     folder.edit("app.sh", "!= NEVER", "= OK");
     test(0, "kill-in-job");
@@ -148,9 +149,14 @@ fn page_follows_later_tests_and_names_the_results_of_earlier_ones() {
     assert_says(&page()["answer"][0].to_string(), &["before your latest test: kill-after-effect."]);
 
     // The link of the first report still shows the double payment.
-    let latest = page()["rows"][0]["recorded"]["stem"].as_str().unwrap().to_owned();
-    let opened = lab.get(&format!("/matrix/recorded/{}", latest.strip_suffix(".2").unwrap()));
+    let opened = lab.get(&format!("/matrix/recorded/{first}"));
     assert_says(&Learner::new(&lab).page(opened.header("location").unwrap()), &["Paid twice"]);
+
+    // Nobody opens it who knows only the application's name and the test's number.
+    let (guess, _) = first.split_once(".1.").unwrap();
+    for guess in [guess.to_owned(), format!("{guess}.1")] {
+        assert_eq!(lab.get(&format!("/matrix/recorded/{guess}")).status, 404);
+    }
 
     let stem = page()["rows"][1]["recorded"]["stem"].as_str().unwrap().to_owned();
     folder.write(&format!("matrix/{stem}.json"), "{");
