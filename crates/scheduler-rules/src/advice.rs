@@ -324,7 +324,9 @@ impl MeasuredVerdicts<'_> {
         } else if self.0.values().any(|verdict| verdict.sends_idempotency_key) {
             "The job sends an idempotency key, but these runs did not need it.".to_owned()
         } else if self.0.values().any(|verdict| verdict.is_measured() && !verdict.is_good()) {
-            "An idempotency key would not have changed these results, because it only stops repeats.".to_owned()
+            "An idempotency key alone would not have changed these results, because it only stops repeats. But with \
+             one, the job could safely try again what it has left unpaid."
+                .to_owned()
         } else {
             return None;
         })

@@ -275,6 +275,18 @@ fn explain_never_runs(history: &History) -> String {
     let exit = history.app_problems.iter().rfind(|(app_problem, _)| *app_problem == AppProblem::Exited);
     let down = history.down();
     let overdue = history.app_problems.iter().find(|(app_problem, _)| *app_problem == AppProblem::NotStarted);
+    if jobs.is_empty()
+        && down.is_empty()
+        && !history.keeps_exiting()
+        && let Some(request) = always_failing_request(history)
+    {
+        return format!(
+            "The application starts, but never calls the job, and one of its requests fails each time. {}. Correct that \
+             request, or the tables that `setup` creates.",
+            request.in_words()
+        );
+    }
+
     match (exit, overdue) {
         (Some((_, text)), _) if history.keeps_exiting() || !down.is_empty() => {
             format!("The application does not start, or does not stay in the foreground. {text}")
@@ -329,6 +341,20 @@ fn explain_never_runs(history: &History) -> String {
     }
 }
 
+/// The latest request that the store has answered more than once, and always with an error. A refused lock is no error.
+fn always_failing_request(history: &History) -> Option<&StoreRequest> {
+    let is_error = |request: &StoreRequest| {
+        let is_routine = request.reply.as_deref().is_some_and(|reply| reply.starts_with("NOSCRIPT "));
+        request.has_failed() && !is_routine && request.claim_reply() != Some(ClaimReply::Refused)
+    };
+
+    let last = history.requests.iter().rfind(|request| is_error(request))?;
+    let pattern = last.pattern();
+    let answered = history.requests.iter().filter(|request| request.reply.is_some() && request.pattern() == pattern);
+    let answered: Vec<_> = answered.collect();
+    (answered.len() > 1 && answered.into_iter().all(is_error)).then_some(last)
+}
+
 /// The last grant, the last request and the last line of output. Each sentence begins with a space.
 fn last_activity_sentences(history: &History) -> String {
     let request =
@@ -378,7 +404,8 @@ fn explain_rare_runs(history: &History) -> String {
     }
     format!(
         "The job ran, but not again although several periods of {period} passed. Either the schedule has stopped, \
-         perhaps behind a lock that was never freed, or `period_s` is wrong.{}",
+         perhaps behind a lock that was never freed, or `period_s` is wrong, or the job has found nothing more to pay. \
+         In a test, every tick needs something to pay.{}",
         last_activity_sentences(history)
     )
 }

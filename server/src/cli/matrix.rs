@@ -259,7 +259,7 @@ impl tester::TestReport for MatrixReport {
         let matrix = &self.matrix;
         let mut paragraphs = vec![matrix.markdown().trim_end().to_owned()];
         if matrix.cells.iter().any(|measured| !matrix.explanation(measured).is_empty()) {
-            paragraphs.push(self.recordings.how_to_open().to_owned());
+            paragraphs.push(self.recordings.how_to_open());
         }
         let reasons: BTreeSet<_> = matrix.cells.iter().filter_map(why_untested).collect();
         paragraphs.extend(reasons.iter().map(|why| format!("Some cells were not tested: {why}.")));

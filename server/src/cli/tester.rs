@@ -148,11 +148,12 @@ impl Recordings {
         if self.url.is_some() { format!("{run}?at={seq}") } else { run }
     }
 
-    pub fn how_to_open(&self) -> &'static str {
-        match self.url {
-            Some(_) => "The links work while `aegis serve` runs with the same data folder.",
-            None => "To see a run, import its file on the lab's page /runs.",
+    pub fn how_to_open(&self) -> String {
+        if !self.are_served() {
+            return "To see a run, import its file on the lab's page /runs.".to_owned();
         }
+        let data_dir = self.folder.parent().unwrap_or(&self.folder).display();
+        format!("The links work while the lab runs with this test's `--data-dir`, which is {data_dir}.")
     }
 }
 

@@ -21,6 +21,25 @@ fn an_application_that_never_completes_a_job_is_told_why() {
 }
 
 #[test]
+fn a_request_that_always_fails_is_quoted_in_place_of_the_lock() {
+    let flaw_after = |replies: [&str; 2]| {
+        let mut log = LogBuilder::up(PROFILE, Trial::Healthy);
+        for (at_s, reply) in [10.0, 13.0].into_iter().zip(replies) {
+            log.request(at_s, "A", "insert into work_rows select id from sellers where is_active").reply(reply);
+            log.request(at_s + 0.1, "A", "update shedlock set lock_until = now()").reply("UPDATE 1");
+        }
+        flaw(&log.until(40.0)).unwrap()
+    };
+    let error = "error: column is_active does not exist";
+
+    let found = flaw_after([error, error]);
+    assert!(found.contains("from sellers") && found.contains(error) && !found.contains("lock"), "{found}");
+    for replies in [["INSERT 0 1", error], ["error: duplicate key value"; 2]] {
+        assert!(!flaw_after(replies).contains("fails each time"), "{replies:?}");
+    }
+}
+
+#[test]
 fn a_job_that_ran_without_its_store_bypasses_the_links() {
     let profile = Profile { store: domain::application::StoreSet::of(Store::Postgres), ..PROFILE };
     assert_flaw(&LogBuilder::up(profile, Trial::Cut).on_time(&[10.0]).until(12.0), "JDBC_DATABASE_URL");

@@ -189,7 +189,8 @@ impl Drop for HangUpGuard<'_> {
         // In a rolling restart, hanging up is how an application reacts to SIGTERM.
         if state.hang_up(self.job) && self.bank.trial != Trial::RollingRestart {
             let text = "A job hung up while it waited for the bank, as after a timeout or a cancellation. Some faults \
-                        hold a job for long. If that is not what should end it, raise the HTTP client's timeout.";
+                        hold a job for long, so that is as it should be if your real job has a time limit. If it has \
+                        none, remove the HTTP client's timeout.";
             state.log_app_problem(AppProblem::HungUp, text.to_owned());
         }
     }

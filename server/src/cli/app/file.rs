@@ -22,6 +22,10 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
             "{file_name} does not exist; name your file, or write one with `aegis app example FOLDER`"
         ));
     }
+    if file.extension().is_some_and(|extension| extension == "zip") {
+        return Err(format!("{file_name} is an archive; unzip it, build the project, and name its folder"));
+    }
+
     let text = read_text(&file, manifest::MAX_BYTES)?;
     let Manifest { profile, setup, enqueue, run, other_store, start_s, items } =
         Manifest::parse(&text).map_err(|problems| FileProblem::render_all(&problems, &file_name))?;

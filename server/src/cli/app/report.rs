@@ -41,7 +41,7 @@ pub(super) struct AppReport<'a> {
     pub any_run: String,
     /// The logs whose timelines `--html` shows.
     pub logs: BTreeMap<Trial, Vec<Arc<Event>>>,
-    pub how_to_open: &'static str,
+    pub how_to_open: String,
     pub lab_url: String,
 }
 
@@ -59,7 +59,7 @@ impl<'a> AppReport<'a> {
             runs: BTreeMap::new(),
             any_run: String::new(),
             logs: BTreeMap::new(),
-            how_to_open: "",
+            how_to_open: String::new(),
             lab_url: String::new(),
         }
     }

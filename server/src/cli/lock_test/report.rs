@@ -45,7 +45,7 @@ pub(super) struct LockTestReport<'a> {
     pub saved: BTreeMap<String, SavedFiles>,
     /// The link or file of each warning's run.
     pub warning_runs: Vec<Option<String>>,
-    pub how_to_open: &'static str,
+    pub how_to_open: String,
 }
 
 /// Where a finding's files are.

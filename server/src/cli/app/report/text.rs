@@ -20,6 +20,9 @@ pub(super) fn of(report: &AppReport) -> String {
         Some(flaw) => text.add_flaw(flaw),
         None => text.add_results(),
     }
+    if !report.runs.is_empty() {
+        text.lines.push(report.how_to_open.clone());
+    }
     text.lines.join("\n")
 }
 
@@ -66,7 +69,6 @@ impl Text<'_> {
         if report.runs.values().any(|run| !self.has_said(run)) {
             self.lines.push(format!("The run of each FAULT: {}", report.any_run));
         }
-        self.lines.extend((!report.runs.is_empty()).then(|| report.how_to_open.to_owned()));
     }
 
     fn add_section(&mut self, section: ReportSection) {

@@ -37,7 +37,7 @@ fn report<'a>(profile: &'a AdapterProfile, options: &'a Options, results: &'a Lo
         results,
         saved: BTreeMap::new(),
         warning_runs: vec![None; results.warnings.len()],
-        how_to_open: "",
+        how_to_open: String::new(),
     }
 }
 

@@ -166,7 +166,7 @@ impl LockTestReport<'_> {
     fn next_steps(&self) -> Vec<String> {
         let mut paragraphs = Vec::new();
         if !self.saved.is_empty() {
-            paragraphs.push(self.how_to_open.to_owned());
+            paragraphs.push(self.how_to_open.clone());
         }
         if self.overall_status() == TestStatus::Ok {
             paragraphs.push(format!(
