@@ -24,7 +24,7 @@ pub(super) fn of(recommendation: Recommendation, find: FindRecorded) -> Option<C
             "shedlock-batch",
             "The lock runs out, but nothing says which items are left, so nobody pays this one. Keys don’t help.",
             variant,
-            "The items that are left are rows in Postgres, so the other pod goes on with them.",
+            "The items that are left are rows in Postgres, so any pod that is up goes on with them.",
         ),
         RowSource::Outbox => (
             "In both recordings, a pod dies after it has sent a row, and before it can mark it. Neither sends a key. With \

@@ -4,7 +4,7 @@
 
 use std::cmp::Reverse;
 
-use course::lesson::advice::recipe::{KeySupport, Recipe};
+use course::lesson::advice::recipe::{KeySupport, Recipe, RowSource};
 use course::lesson::advice::recommendation::Recommendation;
 use course::lesson::advice::{JobProfile, JobStore, RunLength};
 use domain::application::{Strike, Trial};
@@ -169,7 +169,8 @@ fn rows(job: &JobProfile, recorded_app: &RecordedApp) -> (Vec<NightRow>, Vec<Nig
 fn outage_detail(job: &JobProfile) -> &'static str {
     match job.recommendation().recipe() {
         None => Trial::AllDown.detail(),
-        Some(Recipe::Lease(..) | Recipe::Finale | Recipe::Rows(..)) => {
+        Some(Recipe::Rows(RowSource::Outbox, _)) => "The rows wait until a pod is up again, however long that takes",
+        Some(Recipe::Lease(..) | Recipe::Finale | Recipe::Rows(RowSource::Batch, _)) => {
             "The missed tick is caught up at the next start, however late"
         }
         Some(Recipe::Claim(JobStore::Postgres)) => "Only the latest missed tick is caught up, and only within an hour",

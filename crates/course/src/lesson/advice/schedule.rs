@@ -60,7 +60,7 @@ impl fmt::Display for ScheduleError {
                 "We can’t read the schedule: {error}. Write it as for Spring, with six fields and weekdays by name."
             ),
             ScheduleError::Cron(error) => write!(f, "We can’t read the schedule: {error}."),
-            ScheduleError::Interval => f.write_str("We can’t read the interval. Write it like `fixedDelay 30s`."),
+            ScheduleError::Interval => f.write_str("We can’t read the interval. Write it like `fixedDelay 30s`, or as a cron expression such as `0 0 2 * * *`."),
             ScheduleError::Annotation => {
                 f.write_str("Enter only the cron expression of `@Scheduled`, such as `0 30 2 * * *`.")
             }
