@@ -2,8 +2,7 @@
 //! strategy and compete for the same slot. The sink uses the real guards.
 //!
 //! Every step may happen late or never, which models pauses, crashes and lost messages. In a pause, time passes while a
-//! replica takes no step. A crash is an endless pause. [`Bounds::no_pauses`] forbids delayed steps, so in that mode a
-//! crash is a separate step.
+//! replica takes no step. A crash is an endless pause.
 //!
 //! Only the Redis nodes that both replicas reach matter for mutual exclusion, so the others are simplified: an
 //! unreachable node refuses every command, and a node that only one replica reaches replies at once. The simplification
@@ -22,82 +21,14 @@ use super::command::{LockChange, ModelCommand};
 use super::world::{AttemptStage, CLOSE, GUARDS, LOCK, MessageId, ModelMessage, NAMES, World};
 use crate::contract::{EffectAnswer, Input, Op, Output, Param, Reply, Strategy, WorkEnd};
 
-/// Limits the states that a model check explores. Time advances in fixed steps called moments.
-#[derive(Clone)]
-pub struct Bounds {
-    /// The last clock step that the check explores.
-    pub last_moment: u64,
-    /// The length of one clock step. All clocks run at the same speed.
-    pub moment_ms: u64,
-    /// If true, replicas never pause: each takes its next step as soon as it can.
-    pub no_pauses: bool,
-    /// How many replicas may die.
-    pub deaths: u8,
-    /// The Redis nodes that each replica can reach. An empty list means all nodes.
-    pub reachable_nodes: [&'static [u8]; 2],
-    /// A fault that may happen to a store, once.
-    pub fault: Option<NodeFault>,
-    /// If true, every message arrives before the clock advances. Checks that measure durations need this.
-    pub no_delays: bool,
-    /// If true, a dead replica's connections close at once, as after a process crash. If false, the stores do not
-    /// notice the death, as after a machine or network failure.
-    pub death_closes_connections: bool,
-    /// The longest that a replica may wait to take over a dead replica's lock.
-    pub takeover_ms: u64,
-}
-
-impl Bounds {
-    /// Bounds that let both replicas pause for any length of time.
-    pub fn paused(last_moment: u64) -> Bounds {
-        Bounds {
-            last_moment,
-            moment_ms: 1,
-            no_pauses: false,
-            deaths: 0,
-            reachable_nodes: [&[], &[]],
-            fault: None,
-            no_delays: false,
-            death_closes_connections: false,
-            takeover_ms: 0,
-        }
-    }
-
-    /// Bounds that allow lost messages and one replica crash, but no pauses. The check lasts four clock steps.
-    pub fn no_pauses() -> Bounds {
-        Bounds { no_pauses: true, deaths: 1, ..Bounds::paused(4) }
-    }
-
-    /// Bounds that allow lost messages and one store fault, but no replica pauses or crashes.
-    pub fn faulty(fault: NodeFault) -> Bounds {
-        Bounds { deaths: 0, fault: Some(fault), ..Bounds::no_pauses() }
-    }
-
-    /// Bounds in which replicas never pause and messages arrive instantly. One replica may die, and the other must then
-    /// take over the lock within `takeover_ms`.
-    pub fn no_delays(last_moment: u64, takeover_ms: u64) -> Bounds {
-        Bounds { last_moment, takeover_ms, no_delays: true, ..Bounds::no_pauses() }
-    }
-}
-
-/// A fault of one Redis node.
-#[derive(Clone, Copy)]
-pub enum NodeFault {
-    /// The node loses all its keys, and does not answer for `away_ms`.
-    LosesKeys { node: u8, away_ms: u64 },
-    /// The node's clock jumps ahead.
-    Jumps { node: u8, by_ms: u64 },
-    /// The node's standby becomes the primary, with the data replicated so far. All connections are reset, and the new
-    /// primary gets an empty standby.
-    FailsOver { node: u8 },
-}
-
-/// Decides which steps are possible in a [`World`], and performs them.
+/// Performs what the replicas and the stores of a [`World`] do.
 pub struct ModelRules<'a, S> {
     /// The initial state machine of each replica.
     pub strategies: &'a [S; 2],
     /// The run's settings. The rules read only those for the lease, the handler and retries.
     pub setup: &'a Setup,
-    pub bounds: &'a Bounds,
+    /// The Redis nodes that each replica can reach. An empty list means all nodes.
+    pub reachable_nodes: [&'static [u8]; 2],
 }
 
 impl<S> ModelRules<'_, S>
@@ -127,8 +58,7 @@ where
     fn can_reach(&self, replica_index: usize, to: Endpoint) -> bool {
         match to {
             Endpoint::Redis(node) => {
-                self.bounds.reachable_nodes[replica_index].is_empty()
-                    || self.bounds.reachable_nodes[replica_index].contains(&node)
+                self.reachable_nodes[replica_index].is_empty() || self.reachable_nodes[replica_index].contains(&node)
             }
             _ => true,
         }

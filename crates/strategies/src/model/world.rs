@@ -147,28 +147,6 @@ impl Observations {
     }
 }
 
-/// A step of the model. The numbers are indexes into [`World::replicas`].
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum ModelStep {
-    /// The clock advances by `Bounds::moment_ms`.
-    Time,
-    /// The job becomes due on this replica, which starts an attempt.
-    Fire(usize),
-    Timer(usize),
-    Enter(usize),
-    /// The replica's job handler finishes its work.
-    Finish(usize),
-    SendEffect(usize),
-    Arrive(MessageId),
-    TimedOut(usize),
-    EffectTimedOut(usize),
-    Die(usize),
-    /// The store fault that is configured for this check occurs.
-    Fault,
-    /// The Redis standby catches up with its primary.
-    CatchUp,
-}
-
 impl<S: Strategy> World<S> {
     /// How many replicas are in their critical sections.
     pub fn inside(&self) -> usize {

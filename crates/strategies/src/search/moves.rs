@@ -13,7 +13,7 @@ use super::state::SearchState;
 use crate::contract::Strategy;
 use crate::model::command::ModelCommand;
 use crate::model::rules::ModelRules;
-use crate::model::world::{ModelStep, NAMES};
+use crate::model::world::NAMES;
 
 /// An upper bound on the number of gates that one attempt passes.
 const MAX_GATES: usize = 32;
@@ -122,7 +122,7 @@ impl<S: Strategy<Op: ModelCommand>> MoveGenerator<'_, S> {
             return None;
         }
         let mut state = before.clone();
-        state.crash(&self.rules, replica_index)?;
+        state.crash(&self.rules, replica_index);
         state.paid_but_unmarked = None;
         Some((ScriptMove::Crash(replica_index), state))
     }
@@ -144,7 +144,7 @@ impl<S: Strategy<Op: ModelCommand>> MoveGenerator<'_, S> {
             return None;
         }
         let mut state = before.clone();
-        self.rules.take_step(&mut state.world, ModelStep::Fault)?;
+        self.rules.disturb_node(&mut state.world, 1, None)?;
         Some((ScriptMove::RestartRedis, state))
     }
 

@@ -12,7 +12,7 @@ use super::state::SearchState;
 use crate::contract::Strategy;
 use crate::model::ModelVisitor;
 use crate::model::command::ModelCommand;
-use crate::model::rules::{Bounds, ModelRules, NodeFault};
+use crate::model::rules::ModelRules;
 use crate::model::world::{NAMES, Observations};
 use crate::registry::dispatch_model;
 
@@ -45,12 +45,8 @@ impl ModelVisitor for Search<'_> {
     fn visit<S: Strategy<Op: ModelCommand>>(self) -> SearchResult {
         let Search { scope, harm, must_stop } = self;
         let strategies = NAMES.map(|host| S::new(&scope.setup, scope.variant.map(|variant| variant.name), host));
-        let bounds =
-            Bounds { death_closes_connections: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
-        let generator = MoveGenerator {
-            rules: ModelRules { strategies: &strategies, setup: &scope.setup, bounds: &bounds },
-            scope,
-        };
+        let rules = ModelRules { strategies: &strategies, setup: &scope.setup, reachable_nodes: [&[], &[]] };
+        let generator = MoveGenerator { rules, scope };
         // To save memory, keep full states only for the current depth, and only hashes of earlier states.
         let (mut seen_hashes, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
         let mut frontier = vec![(Vec::<ScriptMove>::new(), SearchState::new(&generator.rules))];

@@ -13,7 +13,7 @@ use super::script::ScriptActivity;
 use crate::contract::{EffectAnswer, Input, Op, Reply, Strategy};
 use crate::model::command::ModelCommand;
 use crate::model::rules::ModelRules;
-use crate::model::world::{AttemptStage, LOCK, MessageId, ModelMessage, ModelStep, NAMES, World};
+use crate::model::world::{AttemptStage, LOCK, MessageId, ModelMessage, NAMES, World};
 
 /// The iteration limit of the simulation loops. Without it, a replica that keeps retrying could hang the search.
 const MAX_STEPS: usize = 10_000;
@@ -94,12 +94,11 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
         self.pass_time(rules, self.world.now);
     }
 
-    pub fn crash(&mut self, rules: &ModelRules<S>, replica_index: usize) -> Option<()> {
+    pub fn crash(&mut self, rules: &ModelRules<S>, replica_index: usize) {
         // Drop the commands that are held at a gate: the replica crashes before it sends them.
         self.world.in_flight.retain(|id, _| id.replica != replica_index);
-        rules.take_step(&mut self.world, ModelStep::Die(replica_index))?;
+        rules.kill(&mut self.world, replica_index, true);
         self.deliver_ungated(rules);
-        Some(())
     }
 
     /// The gate at which replica `replica_index` is stopped, if any.
@@ -150,7 +149,7 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
 
     fn work(&mut self, rules: &ModelRules<S>, replica_index: usize) -> Option<()> {
         let is_working = |state: &Self| state.world.replicas[replica_index].position == AttemptStage::Working;
-        rules.take_step(&mut self.world, ModelStep::Enter(replica_index))?;
+        rules.try_enter(&mut self.world, replica_index)?;
         self.had_two_holders |= self.world.inside() == 2 && self.payments == 0;
         let end = self.world.now.plus(rules.setup.work_ms);
         while is_working(self) && self.world.now < end {
@@ -163,7 +162,7 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
             let Setup { work_ms, lease_ms, .. } = *rules.setup;
             let is_long = S::info().lock_at != LockAt::Nowhere && work_ms >= grant_ms(S::info(), lease_ms);
             self.activities.push(if is_long { ScriptActivity::WorksLong } else { ScriptActivity::Works });
-            rules.take_step(&mut self.world, ModelStep::Finish(replica_index))?;
+            rules.finish_work(&mut self.world, replica_index);
         }
         if !self.world.replicas[replica_index].is_inside {
             self.activities.push(ScriptActivity::GivesUp);

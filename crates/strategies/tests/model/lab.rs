@@ -4,10 +4,11 @@ use domain::setup::Setup;
 use stateright::{Model, Property};
 use strategies::Strategy;
 use strategies::model::rules::ModelRules;
-pub use strategies::model::rules::{Bounds, NodeFault};
-use strategies::model::world::{ModelStep, World};
+use strategies::model::world::World;
 
+pub use crate::bounds::{Bounds, NodeFault};
 use crate::report::Checkable;
+use crate::steps::ModelStep;
 
 /// An invariant's description, paired with the predicate that must hold in every state.
 pub type Invariant<S> = (&'static str, fn(&ModelCheck<S>, &World<S>) -> bool);
@@ -25,7 +26,7 @@ pub struct ModelCheck<S: Strategy> {
 
 impl<S: Strategy> ModelCheck<S> {
     pub fn rules(&self) -> ModelRules<'_, S> {
-        ModelRules { strategies: &self.strategies, setup: &self.setup, bounds: &self.bounds }
+        ModelRules { strategies: &self.strategies, setup: &self.setup, reachable_nodes: self.bounds.reachable_nodes }
     }
 }
 
@@ -34,16 +35,16 @@ impl<S: Checkable> Model for ModelCheck<S> {
     type Action = ModelStep;
 
     fn init_states(&self) -> Vec<World<S>> {
-        vec![self.rules().initial_world()]
+        vec![self.initial_world()]
     }
 
     fn actions(&self, world: &World<S>, steps: &mut Vec<ModelStep>) {
-        self.rules().possible_steps(world, steps);
+        self.possible_steps(world, steps);
     }
 
     fn next_state(&self, last: &World<S>, step: ModelStep) -> Option<World<S>> {
         let mut world = last.clone();
-        self.rules().take_step(&mut world, step)?;
+        self.take_step(&mut world, step)?;
         Some(world)
     }
 

@@ -8,6 +8,7 @@
 // These tests report numbers of states and counterexamples on standard output.
 #![allow(clippy::print_stdout)]
 
+mod bounds;
 mod invariants;
 mod lab;
 mod none;
@@ -21,4 +22,5 @@ mod redlock;
 mod report;
 mod saved_scenarios;
 mod scenario;
+mod steps;
 mod takeover;

@@ -11,7 +11,7 @@ use domain::setup::{Handler, Setup};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestRng, TestRunner};
 use stateright::Model;
-use strategies::model::world::{ModelStep, World};
+use strategies::model::world::World;
 use strategies::pg_claim::PgClaim;
 use strategies::pg_lease::PgLease;
 use strategies::pg_row_lock::PgRowLock;
@@ -23,6 +23,7 @@ use crate::invariants::*;
 use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::pg_claim::slot_ends_once;
 use crate::report::Checkable;
+use crate::steps::ModelStep;
 
 const RUNS: u32 = 1000;
 const STEPS: usize = 250;

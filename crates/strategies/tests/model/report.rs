@@ -5,11 +5,12 @@ use std::fmt::Write as _;
 use domain::setup::Setup;
 use stateright::{Checker, Model, Path};
 use strategies::model::command::ModelCommand;
-use strategies::model::world::{GUARDS, MessageId, ModelMessage, ModelStep, NAMES, World};
+use strategies::model::world::{GUARDS, MessageId, ModelMessage, NAMES, World};
 use strategies::{Op, Strategy};
 
 use crate::lab::{Invariant, ModelCheck};
 use crate::scenario::{NotScriptable, ScenarioHeader, scenario_for};
+use crate::steps::ModelStep;
 
 /// A strategy that the model can run.
 pub trait Checkable: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync {}

@@ -15,10 +15,11 @@ use domain::setup::Setup;
 use scenario::{Bound, Expect, Scenario, Step as ScriptStep};
 use stateright::{Model, Path};
 use strategies::Op;
-use strategies::model::world::{AttemptStage, LOCK, ModelMessage, ModelStep, NAMES, World};
+use strategies::model::world::{AttemptStage, LOCK, ModelMessage, NAMES, World};
 
 use crate::lab::{ModelCheck, NodeFault};
 use crate::report::Checkable;
+use crate::steps::ModelStep;
 
 /// The timeout of each scenario step. For a step that waits for a lease to expire, the lease duration is added.
 const LIMIT_MS: u64 = 10_000;
@@ -95,7 +96,7 @@ impl<S: Checkable> ModelCheck<S> {
         let arrives = world.in_flight.keys().find(|id| id.replica == replica_index).map(|id| ModelStep::Arrive(*id));
         let works = (world.replicas[replica_index].position == AttemptStage::Working)
             .then_some(ModelStep::Finish(replica_index));
-        arrives.or_else(|| self.rules().immediate_step(world, replica_index)).or(works)
+        arrives.or_else(|| self.immediate_step(world, replica_index)).or(works)
     }
 }
 
