@@ -29,6 +29,13 @@ pub struct SessionSpec {
     pub needs_all_keys: bool,
 }
 
+impl SessionSpec {
+    /// A session without settings, which accepts any eviction policy.
+    pub(crate) fn new(session: Session, to: Endpoint, prepare: Vec<&'static str>) -> SessionSpec {
+        SessionSpec { session, to, prepare, settings: Vec::new(), needs_all_keys: false }
+    }
+}
+
 /// The state machine of a strategy. Each replica keeps one instance per schedule. The instance handles that schedule's
 /// attempts one at a time.
 pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
@@ -249,4 +256,30 @@ pub enum Output<O> {
 pub trait Visitor {
     type Out;
     fn visit<S: Strategy>(self, variant: Option<&'static str>) -> Self::Out;
+}
+
+/// Whether the command succeeded in the store. `None` after an error or a timeout.
+pub fn took_effect(reply: &Reply) -> Option<bool> {
+    match reply {
+        Reply::Rows { affected, .. } => Some(*affected > 0),
+        Reply::Redis(value) => Some(!matches!(value, Param::Null | Param::Int(0))),
+        _ => None,
+    }
+}
+
+pub fn one_row(row: Vec<Param>) -> Reply {
+    Reply::Rows { affected: 1, row }
+}
+
+pub fn no_rows() -> Reply {
+    Reply::Rows { affected: 0, row: Vec::new() }
+}
+
+/// Saturates at `i64::MAX`, which real values never reach.
+pub fn int(number: u64) -> Param {
+    Param::Int(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+pub fn text(value: impl ToString) -> Param {
+    Param::Text(value.to_string())
 }

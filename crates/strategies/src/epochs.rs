@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use domain::event::CommandName;
-use domain::ids::LockName;
+use domain::ids::{Endpoint, LockName};
 use domain::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
 
-use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Param, Reply, Session, SessionSpec, WireCommand, int, one_row};
+
+/// The Postgres session for epochs. Its statements commit at once, independently of any transaction of the lock.
+pub(crate) const EPOCHS: Session = Session("epochs");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EpochStatement {
@@ -38,9 +41,9 @@ pub struct EpochTables {
 }
 
 impl EpochStatement {
-    /// Returns the SQL of all epoch statements, so that a session can prepare them.
-    pub fn texts() -> Vec<&'static str> {
-        vec![MINT, PUBLISH, MINT_AND_READ, PUBLISH_IF_UNCHANGED]
+    /// The session for epochs, with all epoch statements prepared.
+    pub fn session() -> SessionSpec {
+        SessionSpec::new(EPOCHS, Endpoint::Postgres, vec![MINT, PUBLISH, MINT_AND_READ, PUBLISH_IF_UNCHANGED])
     }
 
     /// Returns the SQL text and parameters to send. See [`Op::wire`](crate::Op::wire).
@@ -64,10 +67,10 @@ impl EpochStatement {
     /// Simulates the statement on the in-memory `tables`, and returns the reply that Postgres would give.
     pub fn apply(&self, tables: &mut EpochTables) -> Reply {
         match self {
-            EpochStatement::Mint => Reply::Rows { affected: 1, row: vec![tables.mint()] },
+            EpochStatement::Mint => one_row(vec![tables.mint()]),
             EpochStatement::MintAndRead { lock } => {
                 let seen = tables.published.get(lock).map_or(Param::Null, |epoch| int(*epoch));
-                Reply::Rows { affected: 1, row: vec![tables.mint(), seen] }
+                one_row(vec![tables.mint(), seen])
             }
             EpochStatement::Publish { lock, epoch } => tables.publish(lock, *epoch, |_| true),
             EpochStatement::PublishIfUnchanged { lock, epoch, seen } => {
@@ -90,10 +93,6 @@ impl EpochTables {
         }
         Reply::Rows { affected: u64::from(is_newer), row: Vec::new() }
     }
-}
-
-fn int(epoch: u64) -> Param {
-    Param::Int(i64::try_from(epoch).unwrap_or(i64::MAX))
 }
 
 /// The new epoch in the reply to [`EpochStatement::Mint`] or [`EpochStatement::MintAndRead`].

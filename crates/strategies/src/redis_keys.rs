@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, Endpoint, LockName, Token};
 use domain::strategy::redis_keys::*;
 
-use crate::contract::{CommandLanguage, Op, Param, Reply, Why, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, Why, WireCommand, int};
 use crate::epochs::{EpochStatement, EpochTables};
 use crate::lease::{AcquireReply, LeaseRequest};
 
@@ -112,7 +112,6 @@ impl Op for KeyLockCommand {
 
 impl KeyCommand {
     fn wire(&self) -> WireCommand {
-        let int = |n: u64| Param::Int(i64::try_from(n).unwrap_or(i64::MAX));
         let (key, token) = (Param::Key(self.lock.clone()), Param::Text(self.token.0.clone()));
         let lua = if self.by_hash { CommandLanguage::LuaByHash } else { CommandLanguage::Lua };
         let plain = CommandLanguage::Redis;

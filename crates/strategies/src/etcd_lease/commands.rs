@@ -4,8 +4,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Token};
 use domain::strategy::etcd_lease::*;
 
-use crate::contract::{CommandLanguage, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, int, no_rows, one_row, text};
+use crate::contract::{CommandLanguage, Reply, WireCommand, int, no_rows, one_row, text};
+use crate::recipe::{RecipeAction, RecipeRequest};
 use crate::wait_queue::WaitQueue;
 
 /// The requests that an attempt sends to etcd. `Look` reads the oldest key of the lock if the attempt's own key still

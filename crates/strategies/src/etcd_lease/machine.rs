@@ -6,11 +6,9 @@ use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 use domain::strategy::etcd_lease::*;
 
-use crate::contract::{Param, SessionSpec};
+use crate::contract::{Param, SessionSpec, took_effect};
 use crate::etcd_lease::EtcdAction;
-use crate::recipe::{
-    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values, took_effect,
-};
+use crate::recipe::{AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values};
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
 

@@ -6,8 +6,8 @@ use domain::strategy::k8s_lease::{LOOK, WRITE};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::contract::{CommandLanguage, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, int, one_row, text};
+use crate::contract::{CommandLanguage, Reply, WireCommand, int, one_row, text};
+use crate::recipe::{RecipeAction, RecipeRequest};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

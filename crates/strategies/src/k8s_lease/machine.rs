@@ -8,11 +8,10 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::k8s_lease::*;
 
 use super::commands::timestamp;
-use crate::contract::{Param, Reply, SessionSpec};
+use crate::contract::{Param, Reply, SessionSpec, took_effect};
 use crate::k8s_lease::{LeaseObject, LeaseObjectAction, LeaseSpec};
 use crate::recipe::{
     AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, RenewalResult, lock_session, reply_values,
-    took_effect,
 };
 
 pub type K8sLease = RecipeMachine<ElectionRecipe>;

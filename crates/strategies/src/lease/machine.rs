@@ -14,10 +14,8 @@ use super::definition::{AcquireReply, ChangeReply, LeaseRequest, LeaseSettings, 
 use super::quorum_call::QuorumCall;
 use crate::contract::{Input, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
-use crate::epochs::{EpochStatement, minted_epoch, published_epoch};
+use crate::epochs::{EPOCHS, EpochStatement, minted_epoch, published_epoch};
 
-/// The Postgres connection that generates and stores epochs (fencing tokens).
-const EPOCHS: Session = Session("epochs");
 /// The maximum number of times that an attempt retries because another replica published a newer epoch. These retries
 /// ignore the acquire timeout.
 const MAX_OVERTAKEN_RETRIES: u16 = 3;
@@ -50,19 +48,10 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
 
     fn sessions(&self) -> Vec<SessionSpec> {
         let lock_session = |(to, session): &(Endpoint, Session)| SessionSpec {
-            session: *session,
-            to: *to,
-            prepare: self.strategy.texts(),
-            settings: Vec::new(),
             needs_all_keys: self.strategy.needs_all_keys(),
+            ..SessionSpec::new(*session, *to, self.strategy.texts())
         };
-        let epoch_session = self.settings.epochs.then(|| SessionSpec {
-            session: EPOCHS,
-            to: Endpoint::Postgres,
-            prepare: EpochStatement::texts(),
-            settings: Vec::new(),
-            needs_all_keys: false,
-        });
+        let epoch_session = self.settings.epochs.then(EpochStatement::session);
         L::STORES.iter().map(lock_session).chain(epoch_session).collect()
     }
 

@@ -3,11 +3,11 @@
 use domain::event::CommandName;
 use domain::ids::{At, Endpoint};
 
-use crate::contract::{Op, Param, Reply, Session};
+use crate::contract::{Op, Param, Reply, Session, took_effect};
 use crate::none::NoCommand;
 use crate::pg_claim::{ClaimAction, ClaimStatement, ClaimTables, FinalState, SlotState};
 use crate::pg_lease::{LeaseStatement, LeaseTables};
-use crate::pg_row_lock::{OpenTransaction, RowLockAction, RowLockStatement, RowLockTables};
+use crate::pg_row_lock::{RowLockAction, RowLockStatement, RowLockTables};
 use crate::redis_keys::{KeyLockCommand, KeyLockModel};
 
 /// How a command has changed the lock.
@@ -38,11 +38,7 @@ pub trait ModelCommand: Op {
 
     /// How the command has changed the lock, according to the store's reply.
     fn lock_change(&self, reply: &Reply) -> LockChange {
-        let took_effect = match reply {
-            Reply::Rows { affected, .. } => *affected > 0,
-            Reply::Redis(value) => !matches!(value, Param::Null | Param::Int(0)),
-            _ => false,
-        };
+        let took_effect = took_effect(reply) == Some(true);
         match self.wire().name {
             CommandName::Acquire | CommandName::Rescue if took_effect => LockChange::Granted,
             CommandName::Renew if took_effect => LockChange::Extended,
@@ -197,10 +193,7 @@ impl ModelCommand for RowLockStatement {
     }
 
     fn has_session(store: &RowLockTables, host: &str, now: At) -> bool {
-        let is_open = |transaction: &OpenTransaction| {
-            transaction.idle_limit_ms.is_none_or(|idle_limit_ms| transaction.idle_since.plus(idle_limit_ms) > now)
-        };
-        store.open.get(host).is_some_and(is_open)
+        store.open.get(host).is_some_and(|transaction| !transaction.was_ended_by_postgres(now))
     }
 
     fn commits(&self) -> bool {

@@ -11,10 +11,9 @@ use domain::strategy::own::{INFO, SESSION};
 
 use crate::contract::{CommandLanguage, Input, Op, Output, Param, Reply, Session, SessionSpec, Strategy, WireCommand};
 use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
-use crate::epochs::{EpochStatement, EpochTables};
+use crate::epochs::{EPOCHS, EpochStatement, EpochTables};
 
 const ADAPTER: Session = Session(SESSION);
-const EPOCHS: Session = Session("epochs");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum OwnCommand {
@@ -111,10 +110,8 @@ impl Strategy for OwnLockMachine {
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let spec =
-            |session, to, prepare| SessionSpec { session, to, prepare, settings: Vec::new(), needs_all_keys: false };
-        let epochs = self.publishes_fence.then(|| spec(EPOCHS, Endpoint::Postgres, EpochStatement::texts()));
-        [spec(ADAPTER, self.stores[0], Vec::new())].into_iter().chain(epochs).collect()
+        let epochs = self.publishes_fence.then(EpochStatement::session);
+        [SessionSpec::new(ADAPTER, self.stores[0], Vec::new())].into_iter().chain(epochs).collect()
     }
 
     fn on(&mut self, now: At, input: Input) -> Outputs {

@@ -4,8 +4,8 @@ use domain::event::CommandName;
 use domain::ids::At;
 use domain::strategy::pg_advisory::CONFIRM;
 
-use crate::contract::{CommandLanguage, Reply, Session, WireCommand};
-use crate::recipe::{LOCK, RecipeAction, RecipeRequest, int, no_rows, one_row, text};
+use crate::contract::{CommandLanguage, Reply, Session, WireCommand, int, no_rows, one_row, text};
+use crate::recipe::{LOCK, RecipeAction, RecipeRequest};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AdvisoryAction {

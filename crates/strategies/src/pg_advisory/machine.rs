@@ -7,11 +7,9 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::pg_advisory::*;
 use domain::strategy::pg_row_lock::idle_limit_ms;
 
-use crate::contract::{Session, SessionSpec};
+use crate::contract::{Session, SessionSpec, took_effect};
 use crate::pg_advisory::AdvisoryAction;
-use crate::recipe::{
-    AcquireResult, AttemptProgress, LOCK, LockRecipe, NextStep, RecipeMachine, lock_session, took_effect,
-};
+use crate::recipe::{AcquireResult, AttemptProgress, LOCK, LockRecipe, NextStep, RecipeMachine, lock_session};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
 

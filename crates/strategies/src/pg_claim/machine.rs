@@ -108,13 +108,7 @@ impl Strategy for PgClaim {
     fn sessions(&self) -> Vec<SessionSpec> {
         let variant = self.variant.and_then(|name| INFO.variant(name));
         let prepare = COMMANDS.iter().filter_map(|(name, _)| INFO.command(variant, *name)).collect();
-        vec![SessionSpec {
-            session: SESSION,
-            to: Endpoint::Postgres,
-            prepare,
-            settings: Vec::new(),
-            needs_all_keys: false,
-        }]
+        vec![SessionSpec::new(SESSION, Endpoint::Postgres, prepare)]
     }
 
     fn on(&mut self, now: At, input: Input) -> Outputs {

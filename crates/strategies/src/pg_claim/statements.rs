@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, AttemptId, LockName, Token};
 use domain::strategy::pg_claim::sql;
 
-use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand, int, no_rows, one_row, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ClaimStatement {
@@ -184,18 +184,8 @@ pub(super) fn read_version(param: &Param) -> Option<u64> {
     }
 }
 
-/// Converts a row version or a lease duration to a `bigint` parameter. Saturates at `i64::MAX`, which real values never
-/// reach.
-fn int(n: u64) -> Param {
-    Param::Int(i64::try_from(n).unwrap_or(i64::MAX))
-}
-
-fn text(text: &str) -> Param {
-    Param::Text(text.to_owned())
-}
-
 fn claimer_params(claimer: &Claimer) -> [Param; 3] {
-    [text(&claimer.token.0), text(&claimer.owner.to_string()), int(claimer.lease_ms)]
+    [text(&claimer.token.0), text(&claimer.owner), int(claimer.lease_ms)]
 }
 
 impl Op for ClaimStatement {
@@ -242,7 +232,7 @@ impl Op for ClaimStatement {
             ClaimAction::Look => store.slots.entry(self.slot.clone()).or_default(),
             _ => match store.slots.get_mut(&self.slot) {
                 Some(row) => row,
-                None => return Reply::Rows { affected: 0, row: Vec::new() },
+                None => return no_rows(),
             },
         };
         let mut publish_epoch = |version| {
@@ -300,10 +290,7 @@ impl Op for ClaimStatement {
                 Vec::new()
             }),
         };
-        match returned_row {
-            Some(row) => Reply::Rows { affected: 1, row },
-            None => Reply::Rows { affected: 0, row: Vec::new() },
-        }
+        returned_row.map_or_else(no_rows, one_row)
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::event::CommandName;
 use domain::ids::{At, AttemptId, LockName, Token};
 
-use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand, int, no_rows, one_row, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseStatement {
@@ -61,22 +61,20 @@ impl Op for LeaseStatement {
     type Store = LeaseTables;
 
     fn wire(&self) -> WireCommand {
-        let text = |text: &str| Param::Text(text.to_owned());
-        let ms = |ms: u64| Param::Int(i64::try_from(ms).unwrap_or(i64::MAX));
         let mut params = vec![text(&self.lock)];
         params.extend(self.token.as_ref().map(|token| text(&token.0)));
         let name = match &self.action {
             LeaseAction::Acquire { owner, lease_ms, .. } => {
-                params.extend([text(&owner.to_string()), ms(*lease_ms)]);
+                params.extend([text(owner), int(*lease_ms)]);
                 CommandName::Acquire
             }
             LeaseAction::Renew { lease_ms } => {
-                params.push(ms(*lease_ms));
+                params.push(int(*lease_ms));
                 CommandName::Renew
             }
             LeaseAction::Release => CommandName::Release,
             LeaseAction::ReleaseAfter { rest_ms } => {
-                params.push(ms(*rest_ms));
+                params.push(int(*rest_ms));
                 CommandName::Release
             }
         };
@@ -97,26 +95,25 @@ impl Op for LeaseStatement {
                     row.token.is_some() && row.expires_at > now && !may_re_enter
                 });
                 if is_held {
-                    return Reply::Rows { affected: 0, row: Vec::new() };
+                    return no_rows();
                 }
                 let row =
                     LeaseRow { token: self.token.clone(), owner: owner.clone(), expires_at: expiry_after(*lease_ms) };
                 store.locks.insert(self.lock.clone(), row);
                 let epoch = store.epochs.entry(self.lock.clone()).or_default();
                 *epoch += 1;
-                let epoch = i64::try_from(*epoch).unwrap_or(i64::MAX);
-                Reply::Rows { affected: 1, row: vec![Param::Int(epoch)] }
+                one_row(vec![int(*epoch)])
             }
             LeaseAction::Renew { lease_ms } | LeaseAction::ReleaseAfter { rest_ms: lease_ms } => {
-                let Some(row) = row.filter(is_ours) else { return Reply::Rows { affected: 0, row: Vec::new() } };
+                let Some(row) = row.filter(is_ours) else { return no_rows() };
                 row.expires_at = expiry_after(*lease_ms);
-                Reply::Rows { affected: 1, row: Vec::new() }
+                one_row(Vec::new())
             }
             LeaseAction::Release => {
-                let Some(row) = row.filter(is_ours) else { return Reply::Rows { affected: 0, row: Vec::new() } };
+                let Some(row) = row.filter(is_ours) else { return no_rows() };
                 row.token = None;
                 row.expires_at = now;
-                Reply::Rows { affected: 1, row: Vec::new() }
+                one_row(Vec::new())
             }
         }
     }

@@ -9,11 +9,11 @@ use domain::ids::{At, CommandId};
 use domain::machine::Outcome;
 use domain::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ};
 
-use super::machine::{EPOCHS, Outputs, PgRowLock, Phase, RowLockAttempt, SESSION};
+use super::machine::{Outputs, PgRowLock, Phase, RowLockAttempt, SESSION};
 use super::statements::RowLockAction;
 use crate::contract::{Input, Output, Reply, Session};
 use crate::critical_section::{AttemptEnd, SESSION_LOST};
-use crate::epochs::{EpochStatement, minted_epoch};
+use crate::epochs::{EPOCHS, EpochStatement, minted_epoch};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]

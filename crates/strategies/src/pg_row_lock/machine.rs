@@ -18,13 +18,11 @@ use super::acquisition::AcquireStep;
 use super::statements::{RowLockAction, RowLockStatement};
 use crate::contract::{EffectAnswer, Input, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
-use crate::epochs::EpochStatement;
+use crate::epochs::{EPOCHS, EpochStatement};
 use crate::lease::LeaseSettings;
 
 /// The session of the lock's transaction.
 pub(super) const SESSION: Session = Session("lock");
-/// A second session for epochs. Its statements commit at once, independently of the lock's transaction.
-pub(super) const EPOCHS: Session = Session("epochs");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PgRowLock {
@@ -104,21 +102,11 @@ impl Strategy for PgRowLock {
     fn sessions(&self) -> Vec<SessionSpec> {
         let begin = if self.is_variant(REPEATABLE_READ) { BEGIN_REPEATABLE } else { BEGIN };
         let acquire = if self.blocks_on_locked_row() { ACQUIRE_WAITING } else { ACQUIRE };
-        let mut sessions = vec![SessionSpec {
-            session: SESSION,
-            to: Endpoint::Postgres,
-            prepare: vec![ENSURE, begin, acquire, CONFIRM, COMMIT, ROLLBACK],
-            settings: self.session_settings(),
-            needs_all_keys: false,
-        }];
+        let lock =
+            SessionSpec::new(SESSION, Endpoint::Postgres, vec![ENSURE, begin, acquire, CONFIRM, COMMIT, ROLLBACK]);
+        let mut sessions = vec![SessionSpec { settings: self.session_settings(), ..lock }];
         if self.needs_epochs {
-            sessions.push(SessionSpec {
-                session: EPOCHS,
-                to: Endpoint::Postgres,
-                prepare: EpochStatement::texts(),
-                settings: Vec::new(),
-                needs_all_keys: false,
-            });
+            sessions.push(EpochStatement::session());
         }
         sessions
     }

@@ -67,7 +67,7 @@ pub struct OpenTransaction {
 }
 
 impl OpenTransaction {
-    fn was_ended_by_postgres(&self, now: At) -> bool {
+    pub(crate) fn was_ended_by_postgres(&self, now: At) -> bool {
         self.idle_limit_ms.is_some_and(|idle_limit_ms| self.idle_since.plus(idle_limit_ms) <= now)
     }
 }

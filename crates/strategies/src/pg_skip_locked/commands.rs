@@ -6,8 +6,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Slot};
 use domain::strategy::pg_skip_locked::*;
 
-use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, int, no_rows, one_row, text};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand, int, no_rows, one_row, text};
+use crate::recipe::{RecipeAction, RecipeRequest};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum JobAction {

@@ -9,8 +9,8 @@ use domain::ids::At;
 use domain::machine::Outcome;
 
 use super::machine::{Command, Outputs, Phase, RecipeAttempt};
-use super::{AcquireResult, LockRecipe, NextStep, RecipeCommand, RecipeMachine, took_effect};
-use crate::contract::{Output, Reply};
+use super::{AcquireResult, LockRecipe, NextStep, RecipeCommand, RecipeMachine};
+use crate::contract::{Output, Reply, took_effect};
 use crate::critical_section::{CriticalSection, GRANT_LOST, HeldLock, SESSION_LOST};
 use crate::epochs::{EpochStatement, minted_epoch};
 

@@ -9,7 +9,7 @@ use domain::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
 use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 
-use crate::contract::{Op, Param, Reply, Session, SessionSpec, WireCommand};
+use crate::contract::{Op, Param, Reply, Session, SessionSpec, WireCommand, took_effect};
 use crate::epochs::{EpochStatement, EpochTables};
 
 pub const LOCK: Session = Session("lock");
@@ -205,16 +205,7 @@ pub trait LockRecipe: Clone + Eq + Hash + Debug + Send + 'static {
 }
 
 pub fn lock_session(to: Endpoint, prepare: Vec<&'static str>) -> SessionSpec {
-    SessionSpec { session: LOCK, to, prepare, settings: Vec::new(), needs_all_keys: false }
-}
-
-/// Whether the command succeeded in the store. `None` after an error or a timeout.
-pub fn took_effect(reply: &Reply) -> Option<bool> {
-    match reply {
-        Reply::Rows { affected, .. } => Some(*affected > 0),
-        Reply::Redis(value) => Some(!matches!(value, Param::Null | Param::Int(0))),
-        _ => None,
-    }
+    SessionSpec::new(LOCK, to, prepare)
 }
 
 pub fn reply_values(reply: &Reply) -> &[Param] {
@@ -223,20 +214,4 @@ pub fn reply_values(reply: &Reply) -> &[Param] {
         Reply::Redis(value) => std::slice::from_ref(value),
         _ => &[],
     }
-}
-
-pub fn one_row(row: Vec<Param>) -> Reply {
-    Reply::Rows { affected: 1, row }
-}
-
-pub fn no_rows() -> Reply {
-    Reply::Rows { affected: 0, row: Vec::new() }
-}
-
-pub fn int(number: u64) -> Param {
-    Param::Int(i64::try_from(number).unwrap_or(i64::MAX))
-}
-
-pub fn text(value: impl ToString) -> Param {
-    Param::Text(value.to_string())
 }

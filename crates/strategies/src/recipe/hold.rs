@@ -7,8 +7,8 @@ use domain::ids::At;
 use domain::machine::Outcome;
 
 use super::machine::{Outputs, Phase, RecipeAttempt};
-use super::{AttemptProgress, LOCK, LockRecipe, RecipeCommand, RecipeMachine, RenewalResult, took_effect};
-use crate::contract::{EffectAnswer, Input, Output, Reply};
+use super::{AttemptProgress, LOCK, LockRecipe, RecipeCommand, RecipeMachine, RenewalResult};
+use crate::contract::{EffectAnswer, Input, Output, Reply, took_effect};
 use crate::critical_section::end_after_answer;
 
 impl<R: LockRecipe> RecipeMachine<R> {

@@ -7,13 +7,11 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 use domain::strategy::{StrategyInfo, epochs};
 
-use super::{LOCK, LockRecipe, RecipeAction, RecipeCommand, RecipeRequest, lock_session};
+use super::{LOCK, LockRecipe, RecipeAction, RecipeCommand, RecipeRequest};
 use crate::contract::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection};
-use crate::epochs::EpochStatement;
+use crate::epochs::{EPOCHS, EpochStatement};
 use crate::lease::LeaseSettings;
-
-const EPOCHS: Session = Session("epochs");
 
 pub(super) type Command<R> = RecipeCommand<<R as LockRecipe>::Action>;
 pub(super) type Outputs<R> = Vec<Output<Command<R>>>;
@@ -93,8 +91,7 @@ impl<R: LockRecipe> Strategy for RecipeMachine<R> {
     fn sessions(&self) -> Vec<SessionSpec> {
         let mut sessions = self.recipe.sessions();
         if self.settings.epochs {
-            let postgres = lock_session(Endpoint::Postgres, vec![epochs::MINT, epochs::PUBLISH]);
-            sessions.push(SessionSpec { session: EPOCHS, ..postgres });
+            sessions.push(SessionSpec::new(EPOCHS, Endpoint::Postgres, vec![epochs::MINT, epochs::PUBLISH]));
         }
         sessions
     }

@@ -14,5 +14,5 @@ pub use definition::{
     AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeAction, RecipeCommand, RecipeModel, RecipeRequest,
     RenewalResult,
 };
-pub(super) use definition::{LOCK, int, lock_session, no_rows, one_row, reply_values, text, took_effect};
+pub(super) use definition::{LOCK, lock_session, reply_values};
 pub use machine::RecipeMachine;

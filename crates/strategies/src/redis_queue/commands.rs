@@ -6,8 +6,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Slot, Token};
 use domain::strategy::redis_queue::*;
 
-use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, int, text};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand, int, text};
+use crate::recipe::{RecipeAction, RecipeRequest};
 
 /// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;

@@ -4,8 +4,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Token};
 use domain::strategy::zookeeper::*;
 
-use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, int, no_rows, one_row, text};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand, int, no_rows, one_row, text};
+use crate::recipe::{RecipeAction, RecipeRequest};
 use crate::wait_queue::WaitQueue;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

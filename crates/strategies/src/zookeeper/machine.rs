@@ -6,10 +6,8 @@ use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 use domain::strategy::zookeeper::*;
 
-use crate::contract::{Param, Reply, SessionSpec};
-use crate::recipe::{
-    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values, took_effect,
-};
+use crate::contract::{Param, Reply, SessionSpec, took_effect};
+use crate::recipe::{AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values};
 use crate::zookeeper::ZnodeAction;
 
 pub type ZooKeeper = RecipeMachine<NodeRecipe>;
