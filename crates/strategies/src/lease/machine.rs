@@ -75,7 +75,6 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
                 self.begin_acquisition(&mut attempt, false, &mut out);
                 self.attempt = Some(attempt);
             }
-            (None, _) => {}
             (Some(current), Input::Due { attempt, .. }) => {
                 out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = Some(current);

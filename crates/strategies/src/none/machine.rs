@@ -52,7 +52,6 @@ impl Strategy for NoLock {
                 let section = CriticalSection::enter(attempt.clone(), no_grant, false, &mut out);
                 self.attempt = Some((attempt, section));
             }
-            (None, _) => {}
             (current, Input::Due { attempt, .. }) => {
                 out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = current;

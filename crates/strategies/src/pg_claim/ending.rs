@@ -61,6 +61,11 @@ fn closing_action(answer: Option<&EffectAnswer>) -> ClosingAction {
 }
 
 impl PgClaim {
+    /// Release a claim that the attempt never used.
+    pub(super) fn release_unused_claim(&mut self, attempt: &mut ClaimAttempt, end: AttemptEnd, out: &mut Outputs) {
+        self.end_claim(attempt, false, Some(end), PendingCommand::Idle, out);
+    }
+
     /// Starts completing or releasing the slot after the critical section. `command` is the section's last store
     /// command, which may still be in flight.
     pub(super) fn end_claim(
@@ -74,26 +79,8 @@ impl PgClaim {
         let action = if has_sent_effect { closing_action(attempt.answer.as_ref()) } else { ClosingAction::Release };
         let awaits_earlier_reply = matches!(command, PendingCommand::InFlight(_));
         let command = if awaits_earlier_reply { command } else { PendingCommand::Idle };
-        self.begin_ending(
-            attempt,
-            ClaimEnding { action, end, command, awaits_earlier_reply, needs_lookup: false },
-            out,
-        );
-    }
+        let mut ending = ClaimEnding { action, end, command, awaits_earlier_reply, needs_lookup: false };
 
-    /// Release a claim that the attempt never used.
-    pub(super) fn release_unused_claim(&mut self, attempt: &mut ClaimAttempt, end: AttemptEnd, out: &mut Outputs) {
-        let ending = ClaimEnding {
-            action: ClosingAction::Release,
-            end: Some(end),
-            command: PendingCommand::Idle,
-            awaits_earlier_reply: false,
-            needs_lookup: false,
-        };
-        self.begin_ending(attempt, ending, out);
-    }
-
-    fn begin_ending(&mut self, attempt: &mut ClaimAttempt, mut ending: ClaimEnding, out: &mut Outputs) {
         attempt.tries = 0;
         if !ending.awaits_earlier_reply {
             ending.command = self.send_closing(attempt, &ending, false, out);

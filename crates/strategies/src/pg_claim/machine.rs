@@ -132,7 +132,6 @@ impl Strategy for PgClaim {
                 self.read_row(&mut attempt, false, &mut out);
                 self.attempt = Some(attempt);
             }
-            (None, _) => {}
             (Some(current), Input::Due { attempt, .. }) => {
                 out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = Some(current);

@@ -7,7 +7,7 @@
 use domain::event::Why;
 use domain::ids::{At, CommandId};
 use domain::machine::Outcome;
-use domain::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ};
+use domain::strategy::pg_row_lock::{NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
 
 use super::machine::{Outputs, PgRowLock, Phase, RowLockAttempt, SESSION};
 use super::statements::RowLockAction;
@@ -38,10 +38,6 @@ pub(super) enum AcquireStep {
 }
 
 impl AcquireStep {
-    pub fn state(&self) -> &'static str {
-        self.into()
-    }
-
     fn command(&self) -> Option<CommandId> {
         match self {
             AcquireStep::Waiting(_) => None,
@@ -217,7 +213,7 @@ impl PgRowLock {
                 attempt.phase = Phase::Acquiring(AcquireStep::Confirming(command));
                 None
             }
-            Reply::Busy if self.stops_on_errors() => {
+            Reply::Busy if self.is_variant(UNHANDLED_ERROR) => {
                 self.has_loop_ended = true;
                 out.push(Output::Discard { session: SESSION });
                 Some((Outcome::Skipped, Why::UnhandledError))

@@ -12,7 +12,7 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::pg_row_lock::sql::{
     ACQUIRE, ACQUIRE_WAITING, BEGIN, BEGIN_REPEATABLE, COMMIT, CONFIRM, ENSURE, ROLLBACK,
 };
-use domain::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
+use domain::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ};
 
 use super::acquisition::AcquireStep;
 use super::statements::{RowLockAction, RowLockStatement};
@@ -135,7 +135,6 @@ impl Strategy for PgRowLock {
                 self.begin_acquisition(&mut attempt, false, &mut out);
                 self.attempt = Some(attempt);
             }
-            (None, _) => {}
             (Some(current), Input::Due { attempt, .. }) => {
                 out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 self.attempt = Some(current);
@@ -154,7 +153,7 @@ impl Strategy for PgRowLock {
     fn state(&self) -> &'static str {
         match self.attempt.as_ref().map(|attempt| &attempt.phase) {
             None => "idle",
-            Some(Phase::Acquiring(step)) => step.state(),
+            Some(Phase::Acquiring(step)) => step.into(),
             Some(Phase::Inside(section)) => section.state(),
             Some(Phase::Releasing { .. }) => "releasing",
             Some(Phase::Settling { .. }) => "settling",
@@ -341,9 +340,5 @@ impl PgRowLock {
             retry: attempt.tries > 0,
         });
         command
-    }
-
-    pub(super) fn stops_on_errors(&self) -> bool {
-        self.is_variant(UNHANDLED_ERROR)
     }
 }
