@@ -35,27 +35,23 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "Each replica creates a key in etcd, bound to a lease. The key with the lowest revision holds the lock, and \
            disappears when its lease is revoked or expires.",
     variants: &[
-        Variant {
-            name: OWN_KEY_UNCHECKED,
-            text: "A waiter assumes that it holds the lock once all older keys are gone, even if its own lease has \
-                   expired.",
-            broken: true,
-            commands: &[(CommandName::Look, LOOK_UNCHECKED)],
-        },
-        Variant {
-            name: HOST_LEASE,
-            text: "The lease and the key are named after the host: two processes on one host share the key, and both \
-                   hold the lock.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: UNLOCK_BY_NAME,
-            text: "A replica releases the lock by deleting all of the lock's keys instead of revoking its lease, so a \
-                   late release deletes the next holder's key.",
-            broken: true,
-            commands: &[(CommandName::Release, DELETE_ALL)],
-        },
+        Variant::broken(
+            OWN_KEY_UNCHECKED,
+            "A waiter assumes that it holds the lock once all older keys are gone, even if its own lease has \
+             expired.",
+        )
+        .with_commands(&[(CommandName::Look, LOOK_UNCHECKED)]),
+        Variant::broken(
+            HOST_LEASE,
+            "The lease and the key are named after the host: two processes on one host share the key, and both \
+             hold the lock.",
+        ),
+        Variant::broken(
+            UNLOCK_BY_NAME,
+            "A replica releases the lock by deleting all of the lock's keys instead of revoking its lease, so a \
+             late release deletes the next holder's key.",
+        )
+        .with_commands(&[(CommandName::Release, DELETE_ALL)]),
     ],
     scope: LockScope::Schedule,
     has_lease: true,

@@ -45,6 +45,17 @@ pub struct Variant {
     pub commands: Commands,
 }
 
+impl Variant {
+    /// A variant that is broken on purpose, and sends the commands of its strategy.
+    pub const fn broken(name: &'static str, text: &'static str) -> Variant {
+        Variant { name, text, broken: true, commands: &[] }
+    }
+
+    pub const fn with_commands(self, commands: Commands) -> Variant {
+        Variant { commands, ..self }
+    }
+}
+
 /// The variant `sync-standby`, for strategies whose lock is a committed row. The lab starts a Postgres standby, and
 /// each commit waits for that standby.
 pub const SYNC_STANDBY: Variant = Variant {

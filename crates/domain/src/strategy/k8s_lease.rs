@@ -29,32 +29,21 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every tick. Another \
            replica takes over when the Lease has not changed for a full lease duration.",
     variants: &[
-        Variant {
-            name: TRUSTS_TIMES,
-            text: "A candidate compares the Lease's renewTime with its own clock: if that clock is ahead, it takes \
-                   over from a leader that is still running.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: HOST_IDENTITY,
-            text: "Candidates identify themselves by host name, so two processes on one host both act as the leader.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: WHOLE_SECONDS,
-            text: "The lease duration is rounded down to whole seconds: 0.9 s becomes 0, and every candidate takes \
-                   over at once.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: RELEASES_FIRST,
-            text: "A cancelled leader gives up the Lease before its work has stopped.",
-            broken: true,
-            commands: &[],
-        },
+        Variant::broken(
+            TRUSTS_TIMES,
+            "A candidate compares the Lease's renewTime with its own clock: if that clock is ahead, it takes \
+             over from a leader that is still running.",
+        ),
+        Variant::broken(
+            HOST_IDENTITY,
+            "Candidates identify themselves by host name, so two processes on one host both act as the leader.",
+        ),
+        Variant::broken(
+            WHOLE_SECONDS,
+            "The lease duration is rounded down to whole seconds: 0.9 s becomes 0, and every candidate takes \
+             over at once.",
+        ),
+        Variant::broken(RELEASES_FIRST, "A cancelled leader gives up the Lease before its work has stopped."),
     ],
     scope: LockScope::Schedule,
     has_lease: true,

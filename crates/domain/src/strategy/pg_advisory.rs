@@ -41,41 +41,33 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends on an unlock, a \
            closed connection or a restart of Postgres, or when the session is idle for three times the lease.",
     variants: &[
-        Variant {
-            name: POOLED,
-            text: "The unlock is sent on a different pooled connection: Postgres returns false, and the lock stays \
-                   held.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: SHARED_SESSION,
-            text: "A pooler runs the statements of all replicas in one Postgres session: a session may take its own \
-                   lock again, so every replica gets the lock.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: KEEPS_CONNECTION,
-            text: "The connection is reused after a lock request timed out: the connection may hold the lock without \
-                   the replica knowing.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: LOCK_IN_WHERE,
-            text: "The lock function is called in the WHERE clause of a query with LIMIT 1: it takes a lock for every \
-                   row that Postgres scans, not only for the row returned.",
-            broken: true,
-            commands: &[(CommandName::Acquire, ACQUIRE_IN_WHERE)],
-        },
-        Variant {
-            name: SHORT_KEY,
-            text: "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
-                   hash to force a collision. A 32-bit hash collides at tens of thousands of names.",
-            broken: true,
-            commands: &[(CommandName::Acquire, ACQUIRE_SHORT_KEY), (CommandName::Release, RELEASE_SHORT_KEY)],
-        },
+        Variant::broken(
+            POOLED,
+            "The unlock is sent on a different pooled connection: Postgres returns false, and the lock stays \
+             held.",
+        ),
+        Variant::broken(
+            SHARED_SESSION,
+            "A pooler runs the statements of all replicas in one Postgres session: a session may take its own \
+             lock again, so every replica gets the lock.",
+        ),
+        Variant::broken(
+            KEEPS_CONNECTION,
+            "The connection is reused after a lock request timed out: the connection may hold the lock without \
+             the replica knowing.",
+        ),
+        Variant::broken(
+            LOCK_IN_WHERE,
+            "The lock function is called in the WHERE clause of a query with LIMIT 1: it takes a lock for every \
+             row that Postgres scans, not only for the row returned.",
+        )
+        .with_commands(&[(CommandName::Acquire, ACQUIRE_IN_WHERE)]),
+        Variant::broken(
+            SHORT_KEY,
+            "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
+             hash to force a collision. A 32-bit hash collides at tens of thousands of names.",
+        )
+        .with_commands(&[(CommandName::Acquire, ACQUIRE_SHORT_KEY), (CommandName::Release, RELEASE_SHORT_KEY)]),
     ],
     scope: LockScope::Schedule,
     has_lease: false,

@@ -46,21 +46,19 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
            done after the work. If the transaction is not committed, the tick is due again.",
     variants: &[
-        Variant {
-            name: LIMIT_IN_SUBQUERY,
-            text: "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
-                plan that repeats the LIMIT 1 subquery for each row: all due ticks are marked as done, but the job \
-                runs for only one of them.",
-            broken: true,
-            commands: &[(CommandName::Acquire, ACQUIRE_IN_SUBQUERY)],
-        },
-        Variant {
-            name: READS_BEFORE_LOCK,
-            text: "The tick is chosen first and locked afterwards, without checking its state again: a tick that \
-                   was finished in between runs again.",
-            broken: true,
-            commands: &[(CommandName::Look, LOOK), (CommandName::Acquire, ACQUIRE_CHOSEN)],
-        },
+        Variant::broken(
+            LIMIT_IN_SUBQUERY,
+            "The update selects its row with IN (subquery) instead of = (subquery). This variant forces a query \
+             plan that repeats the LIMIT 1 subquery for each row: all due ticks are marked as done, but the job \
+             runs for only one of them.",
+        )
+        .with_commands(&[(CommandName::Acquire, ACQUIRE_IN_SUBQUERY)]),
+        Variant::broken(
+            READS_BEFORE_LOCK,
+            "The tick is chosen first and locked afterwards, without checking its state again: a tick that \
+             was finished in between runs again.",
+        )
+        .with_commands(&[(CommandName::Look, LOOK), (CommandName::Acquire, ACQUIRE_CHOSEN)]),
     ],
     scope: LockScope::Slot,
     has_lease: false,

@@ -96,33 +96,29 @@ pub const INFO: StrategyInfo = StrategyInfo {
             broken: false,
             commands: &[(CommandName::Ensure, ENSURE_LATEST)],
         },
-        Variant {
-            name: BRPOP,
-            text: "The worker pops the tick instead of moving it to the worker's own list. If the worker dies, the \
-                tick is lost, and the remaining deduplication key prevents the tick from being queued again.",
-            broken: true,
-            commands: &[(CommandName::Acquire, POP)],
-        },
-        Variant {
-            name: REAPS_LIVE,
-            text: "A worker counts as dead after two seconds, even if it still sends heartbeats: long jobs run twice.",
-            broken: true,
-            commands: &[(CommandName::Reap, REAP_BY_AGE)],
-        },
-        Variant {
-            name: UNLOCKS_AT_END,
-            text: "The deduplication key is deleted when the tick is done: a replica whose timer fires late queues the \
-                   tick again.",
-            broken: true,
-            commands: &[(CommandName::Complete, COMPLETE_AND_UNLOCK)],
-        },
-        Variant {
-            name: KEEPS_CONNECTION,
-            text: "A worker times out, but leaves its blocking BLMOVE running in Redis: the next tick goes to that \
-                   worker, which no longer reads the reply.",
-            broken: true,
-            commands: &[(CommandName::Acquire, ACQUIRE_WAITING)],
-        },
+        Variant::broken(
+            BRPOP,
+            "The worker pops the tick instead of moving it to the worker's own list. If the worker dies, the \
+             tick is lost, and the remaining deduplication key prevents the tick from being queued again.",
+        )
+        .with_commands(&[(CommandName::Acquire, POP)]),
+        Variant::broken(
+            REAPS_LIVE,
+            "A worker counts as dead after two seconds, even if it still sends heartbeats: long jobs run twice.",
+        )
+        .with_commands(&[(CommandName::Reap, REAP_BY_AGE)]),
+        Variant::broken(
+            UNLOCKS_AT_END,
+            "The deduplication key is deleted when the tick is done: a replica whose timer fires late queues the \
+             tick again.",
+        )
+        .with_commands(&[(CommandName::Complete, COMPLETE_AND_UNLOCK)]),
+        Variant::broken(
+            KEEPS_CONNECTION,
+            "A worker times out, but leaves its blocking BLMOVE running in Redis: the next tick goes to that \
+             worker, which no longer reads the reply.",
+        )
+        .with_commands(&[(CommandName::Acquire, ACQUIRE_WAITING)]),
     ],
     scope: LockScope::Slot,
     has_lease: true,

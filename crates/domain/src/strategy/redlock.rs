@@ -35,32 +35,22 @@ pub const INFO: StrategyInfo = StrategyInfo {
             broken: false,
             commands: &[],
         },
-        Variant {
-            name: ELAPSED_UNCHECKED,
-            text: "The time spent acquiring the lock is not subtracted from the lease: a replica starts its work \
-                   after the lock has expired.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: LEAKS_ON_FAILURE,
-            text: "A replica that misses the quorum does not release the keys that it got: they block every replica \
-                   until they expire.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: ALL_NODES_NEEDED,
-            text: "All five nodes must grant the lock: one dead node stops every replica.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: PLAIN_DEL,
-            text: "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
-            broken: true,
-            commands: &[(CommandName::Release, redis_keys::DELETE)],
-        },
+        Variant::broken(
+            ELAPSED_UNCHECKED,
+            "The time spent acquiring the lock is not subtracted from the lease: a replica starts its work \
+             after the lock has expired.",
+        ),
+        Variant::broken(
+            LEAKS_ON_FAILURE,
+            "A replica that misses the quorum does not release the keys that it got: they block every replica \
+             until they expire.",
+        ),
+        Variant::broken(ALL_NODES_NEEDED, "All five nodes must grant the lock: one dead node stops every replica."),
+        Variant::broken(
+            PLAIN_DEL,
+            "The release is a plain DEL: a replica whose lease has expired releases another replica's lock.",
+        )
+        .with_commands(&[(CommandName::Release, redis_keys::DELETE)]),
     ],
     scope: LockScope::Schedule,
     has_lease: true,

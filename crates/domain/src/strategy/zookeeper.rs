@@ -34,27 +34,22 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "Each replica creates a numbered node in ZooKeeper, which is deleted when the replica's session ends. The \
            lowest number holds the lock, and each waiter watches the node before its own.",
     variants: &[
-        Variant {
-            name: CREATES_AGAIN,
-            text: "If the reply to creating its ZooKeeper node is lost, the replica creates a second node, and then \
-                   waits behind its own first node.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: OLD_NODE,
-            text: "After its ZooKeeper session has expired, a waiting replica keeps the queue position of its deleted \
-                   node, and starts work while another replica holds the lock.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: WATCHES_ALL,
-            text: "All waiting replicas watch the lock's parent node: every release wakes all of them, a thundering \
-                   herd.",
-            broken: true,
-            commands: &[(CommandName::Wait, WAIT_FOR_ANY)],
-        },
+        Variant::broken(
+            CREATES_AGAIN,
+            "If the reply to creating its ZooKeeper node is lost, the replica creates a second node, and then \
+             waits behind its own first node.",
+        ),
+        Variant::broken(
+            OLD_NODE,
+            "After its ZooKeeper session has expired, a waiting replica keeps the queue position of its deleted \
+             node, and starts work while another replica holds the lock.",
+        ),
+        Variant::broken(
+            WATCHES_ALL,
+            "All waiting replicas watch the lock's parent node: every release wakes all of them, a thundering \
+             herd.",
+        )
+        .with_commands(&[(CommandName::Wait, WAIT_FOR_ANY)]),
     ],
     scope: LockScope::Schedule,
     has_lease: true,

@@ -34,34 +34,29 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "One row per tick, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
            heartbeat stops, another replica takes the claim over with a higher fencing token.",
     variants: &[
-        Variant {
-            name: CLAIMS_BY_ID,
-            text: "The claim checks neither the row's version nor its state: if two replicas both see that the tick \
-                is due, both claim it.",
-            broken: true,
-            commands: &[(CommandName::Acquire, sql::CLAIM_BY_ID)],
-        },
-        Variant {
-            name: RESCUES_LIVE,
-            text: "A claim is taken over as soon as its heartbeat is overdue. So after an outage of the \
-                   store, jobs that are still running are started a second time.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: UNCHECKED_COMPLETE,
-            text: "Completing a tick does not check the owner: a replica whose claim was taken over also completes \
-                   the tick, so it is completed twice.",
-            broken: true,
-            commands: &[(CommandName::Complete, sql::COMPLETE_ANY)],
-        },
-        Variant {
-            name: EFFECT_BEFORE_KEY,
-            text: "The row is not marked before the payment is sent: if the replica dies after sending it, the \
-                   tick looks as if nothing had been done, and runs again.",
-            broken: true,
-            commands: &[(CommandName::Complete, sql::COMPLETE_WITHOUT_KEY)],
-        },
+        Variant::broken(
+            CLAIMS_BY_ID,
+            "The claim checks neither the row's version nor its state: if two replicas both see that the tick \
+             is due, both claim it.",
+        )
+        .with_commands(&[(CommandName::Acquire, sql::CLAIM_BY_ID)]),
+        Variant::broken(
+            RESCUES_LIVE,
+            "A claim is taken over as soon as its heartbeat is overdue. So after an outage of the \
+             store, jobs that are still running are started a second time.",
+        ),
+        Variant::broken(
+            UNCHECKED_COMPLETE,
+            "Completing a tick does not check the owner: a replica whose claim was taken over also completes \
+             the tick, so it is completed twice.",
+        )
+        .with_commands(&[(CommandName::Complete, sql::COMPLETE_ANY)]),
+        Variant::broken(
+            EFFECT_BEFORE_KEY,
+            "The row is not marked before the payment is sent: if the replica dies after sending it, the \
+             tick looks as if nothing had been done, and runs again.",
+        )
+        .with_commands(&[(CommandName::Complete, sql::COMPLETE_WITHOUT_KEY)]),
         super::SYNC_STANDBY,
     ],
     scope: LockScope::Slot,

@@ -21,55 +21,44 @@ pub const INFO: StrategyInfo = StrategyInfo {
     text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. The \
            fencing token goes up each time a replica gets the lock.",
     variants: &[
-        Variant {
-            name: REPLICA_CLOCK,
-            text: "The lease is compared with the replica's own clock: a replica whose clock is ahead takes a lock \
-                   that is still held.",
-            broken: true,
-            commands: &[
-                (CommandName::Acquire, sql::ACQUIRE_REPLICA),
-                (CommandName::Renew, sql::RENEW_REPLICA),
-                (CommandName::Release, sql::RELEASE_REPLICA),
-            ],
-        },
-        Variant {
-            name: ZONE_LESS,
-            text: "The lease's expiry is stored without a time zone: database sessions in other time zones read a \
-                   wrong time.",
-            broken: true,
-            commands: &[
-                (CommandName::Acquire, sql::ACQUIRE_ZONE_LESS),
-                (CommandName::Renew, sql::RENEW_ZONE_LESS),
-                (CommandName::Release, sql::RELEASE_ZONE_LESS),
-            ],
-        },
-        Variant {
-            name: NO_OWNER_CHECK,
-            text: "Renewal and release do not check the owner: a replica whose lease has expired releases or extends \
-                   another replica's lock.",
-            broken: true,
-            commands: &[(CommandName::Renew, sql::RENEW_ANY), (CommandName::Release, sql::RELEASE_ANY)],
-        },
-        Variant {
-            name: HOST_TOKEN,
-            text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
-                   host both hold the lock.",
-            broken: true,
-            commands: &[(CommandName::Acquire, sql::ACQUIRE_REENTRANT)],
-        },
-        Variant {
-            name: TIMEOUT_AS_GRANTED,
-            text: "A lock request that gets no reply is treated as successful: the replica starts its work without \
-                   knowing whether it holds the lock.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: LEADS_ON,
-            text: "The holder ignores failed renewals and does not stop at its deadline.",
-            broken: true,
-            commands: &[],
-        },
+        Variant::broken(
+            REPLICA_CLOCK,
+            "The lease is compared with the replica's own clock: a replica whose clock is ahead takes a lock \
+             that is still held.",
+        )
+        .with_commands(&[
+            (CommandName::Acquire, sql::ACQUIRE_REPLICA),
+            (CommandName::Renew, sql::RENEW_REPLICA),
+            (CommandName::Release, sql::RELEASE_REPLICA),
+        ]),
+        Variant::broken(
+            ZONE_LESS,
+            "The lease's expiry is stored without a time zone: database sessions in other time zones read a \
+             wrong time.",
+        )
+        .with_commands(&[
+            (CommandName::Acquire, sql::ACQUIRE_ZONE_LESS),
+            (CommandName::Renew, sql::RENEW_ZONE_LESS),
+            (CommandName::Release, sql::RELEASE_ZONE_LESS),
+        ]),
+        Variant::broken(
+            NO_OWNER_CHECK,
+            "Renewal and release do not check the owner: a replica whose lease has expired releases or extends \
+             another replica's lock.",
+        )
+        .with_commands(&[(CommandName::Renew, sql::RENEW_ANY), (CommandName::Release, sql::RELEASE_ANY)]),
+        Variant::broken(
+            HOST_TOKEN,
+            "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
+             host both hold the lock.",
+        )
+        .with_commands(&[(CommandName::Acquire, sql::ACQUIRE_REENTRANT)]),
+        Variant::broken(
+            TIMEOUT_AS_GRANTED,
+            "A lock request that gets no reply is treated as successful: the replica starts its work without \
+             knowing whether it holds the lock.",
+        ),
+        Variant::broken(LEADS_ON, "The holder ignores failed renewals and does not stop at its deadline."),
         super::SYNC_STANDBY,
     ],
     scope: LockScope::Schedule,

@@ -41,33 +41,26 @@ pub const INFO: StrategyInfo = StrategyInfo {
            transaction: on a commit, a closed connection or a restart of Postgres, or when the transaction is idle for \
            three times the lease.",
     variants: &[
-        Variant {
-            name: NO_ROW,
-            text: "The row is never created, and the number of locked rows is not checked: FOR UPDATE finds nothing \
-                   to lock, and both replicas enter.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: REPEATABLE_READ,
-            text: "The lock is taken in a REPEATABLE READ transaction: a replica that waited for it does not see what \
-                   the last holder wrote.",
-            broken: true,
-            commands: &[(CommandName::Begin, sql::BEGIN_REPEATABLE)],
-        },
-        Variant {
-            name: NO_BOUND,
-            text: "Idle transactions have no timeout: a holder that is cut off from Postgres keeps the lock for hours.",
-            broken: true,
-            commands: &[],
-        },
-        Variant {
-            name: UNHANDLED_ERROR,
-            text: "Postgres returns an error when another replica gets the lock first. That error is not handled and \
-                   stops the scheduler: no later tick runs.",
-            broken: true,
-            commands: &[],
-        },
+        Variant::broken(
+            NO_ROW,
+            "The row is never created, and the number of locked rows is not checked: FOR UPDATE finds nothing \
+             to lock, and both replicas enter.",
+        ),
+        Variant::broken(
+            REPEATABLE_READ,
+            "The lock is taken in a REPEATABLE READ transaction: a replica that waited for it does not see what \
+             the last holder wrote.",
+        )
+        .with_commands(&[(CommandName::Begin, sql::BEGIN_REPEATABLE)]),
+        Variant::broken(
+            NO_BOUND,
+            "Idle transactions have no timeout: a holder that is cut off from Postgres keeps the lock for hours.",
+        ),
+        Variant::broken(
+            UNHANDLED_ERROR,
+            "Postgres returns an error when another replica gets the lock first. That error is not handled and \
+             stops the scheduler: no later tick runs.",
+        ),
     ],
     scope: LockScope::Schedule,
     has_lease: false,
