@@ -47,22 +47,30 @@ impl Strike {
 }
 
 /// A part of an application's life whose store requests are disturbed one by one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AppPhase {
+    #[strum(to_string = "a start")]
     Start,
+    #[strum(to_string = "a tick")]
     Tick,
     /// What the other replicas do after one was killed in its job.
+    #[strum(to_string = "a takeover")]
     Takeover,
 }
 
 /// Why a run has left out strikes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UntriedReason {
+    #[strum(to_string = "the application had not recovered from the strike before")]
     NotRecovered,
+    #[strum(to_string = "the application sends more distinct requests than the lab tries")]
     OverCap,
     /// Only logs of the first rules have this. Since then, the witness of the strike says so.
+    #[strum(to_string = "the application did not send the request to be struck")]
     NotSent,
 }
 
@@ -90,25 +98,5 @@ impl fmt::Display for Strike {
             Strike::Request { text, is_after_job: true, .. } => write!(f, "at the request `{text}` after the job"),
             Strike::Request { phase, text, .. } => write!(f, "at the request `{text}` of {phase}"),
         }
-    }
-}
-
-impl fmt::Display for AppPhase {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            AppPhase::Start => "a start",
-            AppPhase::Tick => "a tick",
-            AppPhase::Takeover => "a takeover",
-        })
-    }
-}
-
-impl fmt::Display for UntriedReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            UntriedReason::NotRecovered => "the application had not recovered from the strike before",
-            UntriedReason::OverCap => "the application sends more distinct requests than the lab tries",
-            UntriedReason::NotSent => "the application did not send the request to be struck",
-        })
     }
 }

@@ -33,7 +33,7 @@ pub enum Trial {
 }
 
 /// The parts of a report, with what matters most at the top.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum ReportSection {
     /// Harm that goes on after the fault is over.
@@ -50,14 +50,7 @@ pub enum ReportSection {
 }
 
 impl ReportSection {
-    pub const ALL: [ReportSection; 6] = [
-        ReportSection::Lasting,
-        ReportSection::Everyday,
-        ReportSection::Design,
-        ReportSection::Store,
-        ReportSection::LostWrites,
-        ReportSection::NotTried,
-    ];
+    pub const ALL: [ReportSection; Self::VARIANTS.len()] = *Self::VARIANTS.first_chunk().unwrap();
 
     pub fn title(self) -> &'static str {
         match self {

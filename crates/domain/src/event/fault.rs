@@ -1,7 +1,5 @@
 //! Faults in the event log. A fault is in force from its `fault_began` event to its `fault_ended` event.
 
-use std::fmt;
-
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
@@ -11,20 +9,18 @@ use crate::ids::Endpoint;
 
 /// An injected fault. A network fault affects the link between `replica` and `endpoint`. `Display` gives the text for
 /// the event log, such as `A–postgres cut`.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, strum::Display)]
+#[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case", tag = "fault_kind")]
 pub enum Fault {
-    Pause {
-        process: ProcessName,
-    },
+    #[strum(to_string = "{process} stopped")]
+    Pause { process: ProcessName },
     /// A process was killed. Ends when a process with its name is started.
-    Kill {
-        process: ProcessName,
-    },
-    Cut {
-        replica: String,
-        endpoint: Endpoint,
-    },
+    #[strum(to_string = "{process} killed")]
+    Kill { process: ProcessName },
+    #[strum(to_string = "{replica}–{endpoint} cut")]
+    Cut { replica: String, endpoint: Endpoint },
+    #[strum(to_string = "{replica}–{endpoint} delayed by {ms} ms")]
     Delay {
         replica: String,
         endpoint: Endpoint,
@@ -33,44 +29,29 @@ pub enum Fault {
         jitter_ms: u64,
     },
     /// The link between `replica` and `endpoint` holds back messages in one direction.
-    Hold {
-        replica: String,
-        endpoint: Endpoint,
-        direction: Direction,
-    },
+    #[strum(to_string = "{replica}–{endpoint} held")]
+    Hold { replica: String, endpoint: Endpoint, direction: Direction },
     /// A replica's wall clock is shifted.
-    Clock {
-        replica: String,
-        shift_ms: i64,
-    },
+    #[strum(to_string = "clock of {replica} {shift_ms:+} ms")]
+    Clock { replica: String, shift_ms: i64 },
     /// A store is restarted, which closes its connections. The fault ends when the store answers again.
-    Restart {
-        process: ProcessName,
-    },
+    #[strum(to_string = "{process} restarted")]
+    Restart { process: ProcessName },
     /// A Redis node's clock jumped. The jump is instantaneous, but the keys' expiry times stay shifted.
-    NodeClock {
-        node: Endpoint,
-        shift_ms: i64,
-    },
+    #[strum(to_string = "clock of {node} {shift_ms:+} ms")]
+    NodeClock { node: Endpoint, shift_ms: i64 },
     /// A Redis node or Postgres fails over to its standby. The fault ends when the promoted standby answers.
-    Failover {
-        node: Endpoint,
-    },
+    #[strum(to_string = "{node} failed over")]
+    Failover { node: Endpoint },
     /// The Postgres backends of a replica were terminated. The fault has no duration.
-    Terminate {
-        replica: String,
-    },
+    #[strum(to_string = "Postgres backends of {replica} terminated")]
+    Terminate { replica: String },
     /// The link drops its next reply, and breaks that connection. The fault ends when it has done so.
-    LoseReply {
-        replica: String,
-        endpoint: Endpoint,
-    },
+    #[strum(to_string = "{replica}–{endpoint} loses its next reply")]
+    LoseReply { replica: String, endpoint: Endpoint },
     /// The store answers a request with an error, instead of running it. The fault has no duration.
-    ErrorReply {
-        replica: String,
-        endpoint: Endpoint,
-        error: StoreError,
-    },
+    #[strum(to_string = "{endpoint} answers {replica} with {error}")]
+    ErrorReply { replica: String, endpoint: Endpoint, error: StoreError },
 }
 
 impl Fault {
@@ -92,25 +73,6 @@ impl Fault {
             | Fault::Restart { .. }
             | Fault::NodeClock { .. }
             | Fault::Failover { .. } => None,
-        }
-    }
-}
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Fault::Pause { process } => write!(f, "{process} stopped"),
-            Fault::Kill { process } => write!(f, "{process} killed"),
-            Fault::Cut { replica, endpoint } => write!(f, "{replica}–{endpoint} cut"),
-            Fault::Delay { replica, endpoint, ms, .. } => write!(f, "{replica}–{endpoint} delayed by {ms} ms"),
-            Fault::Hold { replica, endpoint, .. } => write!(f, "{replica}–{endpoint} held"),
-            Fault::LoseReply { replica, endpoint } => write!(f, "{replica}–{endpoint} loses its next reply"),
-            Fault::ErrorReply { replica, endpoint, error } => write!(f, "{endpoint} answers {replica} with {error}"),
-            Fault::Clock { replica, shift_ms } => write!(f, "clock of {replica} {shift_ms:+} ms"),
-            Fault::Restart { process } => write!(f, "{process} restarted"),
-            Fault::NodeClock { node, shift_ms } => write!(f, "clock of {node} {shift_ms:+} ms"),
-            Fault::Failover { node } => write!(f, "{node} failed over"),
-            Fault::Terminate { replica } => write!(f, "Postgres backends of {replica} terminated"),
         }
     }
 }

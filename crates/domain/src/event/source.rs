@@ -7,36 +7,26 @@ use crate::ids::{Endpoint, InvalidName, SinkName, as_text};
 
 /// The component that reported an event. Prints as `runner`, `replica A.1`, `link A postgres` (a proxy), `store
 /// redis-1` or `sink bank`. Events with equal timestamps are sorted by source.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::Display)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Source {
     /// The scenario runner. It reports the scenario's steps, process starts and exits, and injected faults.
+    #[strum(to_string = "runner")]
     Runner,
+    #[strum(to_string = "replica {name}.{incarnation}")]
     Replica {
         name: String,
         /// Counts restarts: 1 for the replica's first process, 2 for the next, and so on.
         incarnation: u32,
     },
-    Link {
-        replica: String,
-        endpoint: Endpoint,
-    },
+    #[strum(to_string = "link {replica} {endpoint}")]
+    Link { replica: String, endpoint: Endpoint },
     /// A lock store. The lab's observer reads the store's state and reports it under this source.
+    #[strum(to_string = "store {0}")]
     Store(Endpoint),
+    #[strum(to_string = "sink {0}")]
     Sink(SinkName),
-}
-
-impl std::fmt::Display for Source {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Source::Runner => f.write_str("runner"),
-            Source::Replica { name, incarnation } => write!(f, "replica {name}.{incarnation}"),
-            Source::Link { replica, endpoint } => write!(f, "link {replica} {endpoint}"),
-            Source::Store(endpoint) => write!(f, "store {endpoint}"),
-            Source::Sink(sink) => write!(f, "sink {sink}"),
-        }
-    }
 }
 
 impl std::str::FromStr for Source {

@@ -27,19 +27,30 @@ pub(super) enum SyntaxNode {
     Binary(Operator, Box<[SyntaxTree; 2]>),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum Operator {
+    #[strum(to_string = "+")]
     Add,
+    #[strum(to_string = "-")]
     Subtract,
+    #[strum(to_string = "*")]
     Multiply,
+    #[strum(to_string = "/")]
     Divide,
     Min,
     Max,
+    #[strum(to_string = "<")]
     Less,
+    #[strum(to_string = "<=")]
     LessOrEqual,
+    #[strum(to_string = ">")]
     Greater,
+    #[strum(to_string = ">=")]
     GreaterOrEqual,
+    #[strum(to_string = "==")]
     Equal,
+    #[strum(to_string = "!=")]
     Unequal,
     And,
     Or,
@@ -133,13 +144,9 @@ impl Parser<'_> {
     }
 
     /// Takes the next token if it is one of these operators.
-    fn take_operator(&mut self, operators: &[(&str, Operator)]) -> Option<Operator> {
-        let text = match self.peek()? {
-            TokenKind::Symbol(sign) => (*sign).to_owned(),
-            TokenKind::Name(name) => name.clone(),
-            TokenKind::Number(_) | TokenKind::Fraction(..) => return None,
-        };
-        let (_, operator) = operators.iter().find(|(name, _)| *name == text)?;
+    fn take_operator(&mut self, operators: &[Operator]) -> Option<Operator> {
+        let text = self.peek()?.text();
+        let operator = operators.iter().find(|operator| operator.to_string() == text)?;
         self.next_index += 1;
         Some(*operator)
     }
@@ -149,15 +156,14 @@ impl Parser<'_> {
         if self.depth > MAX_DEPTH {
             return Err(self.position().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
-        let parsed = self.left_associative(&[("or", Operator::Or)], |parser| {
-            parser.left_associative(&[("and", Operator::And)], Parser::comparison)
-        });
+        let parsed = self
+            .left_associative(&[Operator::Or], |parser| parser.left_associative(&[Operator::And], Parser::comparison));
         self.depth -= 1;
         parsed
     }
 
     /// Parses a left-associative chain of operators of equal precedence.
-    fn left_associative(&mut self, operators: &[(&str, Operator)], operand: fn(&mut Self) -> Parsed) -> Parsed {
+    fn left_associative(&mut self, operators: &[Operator], operand: fn(&mut Self) -> Parsed) -> Parsed {
         let (mut tree, mut value_type) = operand(self)?;
         loop {
             let position = self.position();
@@ -191,8 +197,8 @@ impl Parser<'_> {
     }
 
     fn sum(&mut self) -> Parsed {
-        self.left_associative(&[("+", Operator::Add), ("-", Operator::Subtract)], |parser| {
-            parser.left_associative(&[("*", Operator::Multiply), ("/", Operator::Divide)], Parser::operand)
+        self.left_associative(&[Operator::Add, Operator::Subtract], |parser| {
+            parser.left_associative(&[Operator::Multiply, Operator::Divide], Parser::operand)
         })
     }
 
@@ -256,13 +262,13 @@ impl Parser<'_> {
     }
 }
 
-const COMPARISONS: &[(&str, Operator)] = &[
-    ("<", Operator::Less),
-    ("<=", Operator::LessOrEqual),
-    (">", Operator::Greater),
-    (">=", Operator::GreaterOrEqual),
-    ("==", Operator::Equal),
-    ("!=", Operator::Unequal),
+const COMPARISONS: &[Operator] = &[
+    Operator::Less,
+    Operator::LessOrEqual,
+    Operator::Greater,
+    Operator::GreaterOrEqual,
+    Operator::Equal,
+    Operator::Unequal,
 ];
 
 fn check_type(tree: &SyntaxTree, value_type: Type, expected: Type, operator_name: &str) -> Result<(), Mistake> {
@@ -303,28 +309,7 @@ fn binary(operator: Operator, position: SourcePosition, left: (SyntaxTree, Type)
         _ => {}
     }
     for (tree, value_type) in [&left, &right] {
-        check_type(tree, *value_type, operand_type, &format!("`{}`", operator.text()))?;
+        check_type(tree, *value_type, operand_type, &format!("`{operator}`"))?;
     }
     Ok((SyntaxTree { position, node: SyntaxNode::Binary(operator, Box::new([left.0, right.0])) }, result_type))
-}
-
-impl Operator {
-    pub fn text(self) -> &'static str {
-        match self {
-            Operator::Add => "+",
-            Operator::Subtract => "-",
-            Operator::Multiply => "*",
-            Operator::Divide => "/",
-            Operator::Min => "min",
-            Operator::Max => "max",
-            Operator::Less => "<",
-            Operator::LessOrEqual => "<=",
-            Operator::Greater => ">",
-            Operator::GreaterOrEqual => ">=",
-            Operator::Equal => "==",
-            Operator::Unequal => "!=",
-            Operator::And => "and",
-            Operator::Or => "or",
-        }
-    }
 }
