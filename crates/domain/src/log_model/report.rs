@@ -4,42 +4,26 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::Moment;
 use crate::event::{EffectAnswer, Event, Kind, Source};
-use crate::ids::{AttemptId, Endpoint, LockName, SinkName, Slot, Token};
+use crate::ids::{AttemptId, LockName, SinkName, Slot};
 use crate::machine::LockState;
 
 /// What a store reported about a lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockReading {
-    pub store: Endpoint,
     pub lock: LockName,
     pub state: LockState,
-    pub token: Option<Token>,
     /// The attempt that owns the token, if known.
     pub owner: Option<AttemptId>,
-    pub epoch: Option<u64>,
-    /// The lock's remaining time to live when it was read, in milliseconds. `None` if the lock never expires.
-    pub ttl_ms: Option<i64>,
     pub at: Moment,
 }
 
 impl LockReading {
     /// Converts a `StoreSays` event. Returns `None` for other events.
     pub fn of(event: &Event) -> Option<LockReading> {
-        let (Source::Store(store), Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms }) =
-            (&event.source, &event.kind)
-        else {
+        let (Source::Store(_), Kind::StoreSays { lock, state, owner, .. }) = (&event.source, &event.kind) else {
             return None;
         };
-        Some(LockReading {
-            store: *store,
-            lock: lock.clone(),
-            state: *state,
-            token: token.clone(),
-            owner: owner.clone(),
-            epoch: *epoch,
-            ttl_ms: *ttl_ms,
-            at: Moment::of(event),
-        })
+        Some(LockReading { lock: lock.clone(), state: *state, owner: owner.clone(), at: Moment::of(event) })
     }
 }
 
