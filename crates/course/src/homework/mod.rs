@@ -40,6 +40,7 @@ pub mod sql;
 pub mod sql_error;
 pub mod test_case;
 pub mod timing_window;
+mod toml_answer;
 pub mod trace;
 pub mod typography;
 pub mod your_lock;

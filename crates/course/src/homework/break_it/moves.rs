@@ -7,6 +7,7 @@ use scenario::read::problems::Problems;
 
 use super::played;
 use crate::homework::result::Mistake;
+use crate::homework::toml_answer;
 
 /// The parts of the exercise whose moves are run as scenarios. An answer may leave out the first.
 pub const PARTS: [BreakPart; 2] = [
@@ -101,15 +102,7 @@ pub(super) struct SubmittedMove {
 impl BreakAnswer {
     /// Parses the learner's submission. Returns the first error if it is invalid.
     pub fn read(text: &str) -> Result<BreakAnswer, Mistake> {
-        let mut problems = Problems::default();
-        let root = Node::of_toml(text, &mut problems);
-        let parsed = if problems.is_empty() { read_answer(&root, &mut problems) } else { None };
-        match (parsed, problems.in_text(text).into_iter().next()) {
-            (Some(parsed), None) => Ok(parsed),
-            (_, Some(problem)) => Err(Mistake::of(problem)),
-            // The fallback is never used, because the parser records an error whenever it returns `None`.
-            (None, None) => Err(Mistake { message: "no moves".to_owned(), ..Mistake::default() }),
-        }
+        toml_answer::read(text, "no moves", read_answer)
     }
 }
 
@@ -176,15 +169,8 @@ impl BreakPart {
 }
 
 fn read_reason(node: &Node, problems: &mut Problems) -> Option<ReasonOption> {
-    let found = match &node.value {
-        Value::Text(text) => REASONS.into_iter().find(|reason| reason.name == text),
-        _ => None,
-    };
-    if found.is_none() {
-        let names: Vec<String> = REASONS.iter().map(|reason| format!("`\"{}\"`", reason.name)).collect();
-        problems.add(&node.span, "`because` must be one of the reasons that the exercise lists", names.join(", "));
-    }
-    found
+    let options = REASONS.map(|reason| (reason.name, reason));
+    toml_answer::option(node, &options, "`because` must be one of the reasons that the exercise lists", problems)
 }
 
 fn read_moves(node: &Node, key: &str, max: usize, problems: &mut Problems) -> Vec<SubmittedMove> {

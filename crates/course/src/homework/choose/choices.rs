@@ -7,12 +7,14 @@ use scenario::read::problems::Problems;
 
 use super::stories::STORIES;
 use crate::homework::result::Mistake;
+use crate::homework::toml_answer;
 
 /// The lease durations that the learner can choose from.
 pub const LEASES_MS: [u64; 4] = [500, 1500, 5000, 30_000];
 
 /// Only Postgres and Redis strategies, because the exercise's use cases have no other stores.
 pub const STRATEGIES: [&str; 5] = ["pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"];
+const NO_CHOICES: &str = "the answer contains no choices";
 
 /// The lock configuration that the learner chose for one use case.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,24 +39,14 @@ impl LockChoice {
 /// Parses the learner's lock configuration for each use case in `STORIES`, in order. Returns the first error if the
 /// file is invalid.
 pub fn read(text: &str) -> Result<Vec<LockChoice>, Mistake> {
-    read_with(text, read_choices)
+    toml_answer::read(text, NO_CHOICES, read_choices)
 }
 
 /// Parses the settings of a single story, without a table around them.
 pub fn read_one(text: &str) -> Result<LockChoice, Mistake> {
-    read_with(text, |root, problems| read_choice(Table::of(root, "the choice", problems)?, problems))
-}
-
-fn read_with<T>(text: &str, read: fn(&Node, &mut Problems) -> Option<T>) -> Result<T, Mistake> {
-    let mut problems = Problems::default();
-    let root = Node::of_toml(text, &mut problems);
-    let choices = if problems.is_empty() { read(&root, &mut problems) } else { None };
-    match (choices, problems.in_text(text).into_iter().next()) {
-        (Some(choices), None) => Ok(choices),
-        (_, Some(problem)) => Err(Mistake::of(problem)),
-        // The fallback is never used, because the parser records an error whenever it returns `None`.
-        (None, None) => Err(Mistake { message: "the answer contains no choices".to_owned(), ..Mistake::default() }),
-    }
+    toml_answer::read(text, NO_CHOICES, |root, problems| {
+        read_choice(Table::of(root, "the choice", problems)?, problems)
+    })
 }
 
 fn read_choices(root: &Node, problems: &mut Problems) -> Option<Vec<LockChoice>> {
@@ -85,16 +77,8 @@ fn read_choice(mut table: Table, problems: &mut Problems) -> Option<LockChoice> 
 }
 
 fn read_strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
-    let names = || STRATEGIES.into_iter();
-    let found = match &node.value {
-        Value::Text(text) => names().find(|name| name == text),
-        _ => None,
-    };
-    if found.is_none() {
-        let names: Vec<String> = names().map(|name| format!("`\"{name}\"`")).collect();
-        problems.add(&node.span, "`strategy` must be the name of a strategy", names.join(", "));
-    }
-    found.map(StrategyName::from)
+    let options = STRATEGIES.map(|name| (name, name));
+    toml_answer::option(node, &options, "`strategy` must be the name of a strategy", problems).map(StrategyName::from)
 }
 
 /// Returns `Some(None)` for the guard `"none"`, and `None` if the value is invalid.

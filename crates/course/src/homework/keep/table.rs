@@ -5,6 +5,7 @@ use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 
 use crate::homework::result::Mistake;
+use crate::homework::toml_answer;
 
 /// The state that a lock holder enters after a timer fires or the store replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,15 +70,7 @@ pub struct TransitionTable {
 impl TransitionTable {
     /// Parses the learner's transition table. Returns the first error if it is invalid.
     pub fn read(text: &str) -> Result<TransitionTable, Mistake> {
-        let mut problems = Problems::default();
-        let root = Node::of_toml(text, &mut problems);
-        let table = if problems.is_empty() { read_table(&root, &mut problems) } else { None };
-        match (table, problems.in_text(text).into_iter().next()) {
-            (Some(table), None) => Ok(table),
-            (_, Some(problem)) => Err(Mistake::of(problem)),
-            // The fallback is never used, because the parser records an error whenever it returns `None`.
-            (None, None) => Err(Mistake { message: "the table is empty".to_owned(), ..Mistake::default() }),
-        }
+        toml_answer::read(text, "the table is empty", read_table)
     }
 }
 
@@ -132,29 +125,11 @@ fn read_seconds(table: &mut Table, key: &'static str, min: u8, problems: &mut Pr
 
 fn read_lease_start(table: &mut Table, problems: &mut Problems) -> Option<LeaseStart> {
     let node = table.require("base", problems)?;
-    match &node.value {
-        Value::Text(text) if text == "sent" => Some(LeaseStart::Sent),
-        Value::Text(text) if text == "answered" => Some(LeaseStart::Answered),
-        _ => {
-            problems.add(
-                &node.span,
-                "`base` must name the moment from which the lease is counted",
-                "`\"sent\"`, `\"answered\"`",
-            );
-            None
-        }
-    }
+    let options = [("sent", LeaseStart::Sent), ("answered", LeaseStart::Answered)];
+    toml_answer::option(node, &options, "`base` must name the moment from which the lease is counted", problems)
 }
 
 fn read_reaction(table: &mut Table, key: &'static str, problems: &mut Problems) -> Option<Reaction> {
     let node = table.require(key, problems)?;
-    let found = match &node.value {
-        Value::Text(text) => Reaction::ALL.iter().find(|(name, _)| name == text).map(|(_, reaction)| *reaction),
-        _ => None,
-    };
-    if found.is_none() {
-        let names: Vec<String> = Reaction::ALL.iter().map(|(name, _)| format!("`\"{name}\"`")).collect();
-        problems.add(&node.span, format!("`{key}` must name a state"), names.join(", "));
-    }
-    found
+    toml_answer::option(node, &Reaction::ALL, &format!("`{key}` must name a state"), problems)
 }

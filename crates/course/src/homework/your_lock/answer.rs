@@ -7,7 +7,7 @@ use scenario::read::problems::Problems;
 use scenario::read::values;
 
 use crate::homework::lua::{LuaExercise, split};
-use crate::homework::{Language, Mistake, acquire, release, renew};
+use crate::homework::{Language, Mistake, acquire, release, renew, toml_answer};
 
 pub const LEASES_MS: [u64; 3] = [60_000, 300_000, 3_600_000];
 /// The page does not offer the last of these.
@@ -26,14 +26,9 @@ pub struct LockAnswer {
 
 impl LockAnswer {
     pub fn read(text: &str) -> Result<LockAnswer, Mistake> {
-        let mut problems = Problems::default();
-        let root = Node::of_toml(text, &mut problems);
-        let lock = if problems.is_empty() { read_tables(&root, &mut problems) } else { None };
-        if let Some(problem) = problems.in_text(text).into_iter().next() {
-            return Err(Mistake::of(problem));
-        }
+        let lock = toml_answer::read(text, "the answer contains no lock", read_tables)?;
         let new_mistake = |message: &str, line| Mistake { message: message.to_owned(), line, ..Mistake::default() };
-        let lock = lock.ok_or_else(|| new_mistake("the answer contains no lock", None))?;
+
         let max_bytes = Language::Lua.max_bytes();
         if let Some(script) = Script::ALL.into_iter().find(|script| lock.scripts.text(*script).len() > max_bytes) {
             return Err(new_mistake(&format!("The script is too long; at most {max_bytes} bytes are allowed"), None)
