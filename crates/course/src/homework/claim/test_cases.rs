@@ -17,13 +17,13 @@ const RANDOM_CASE_STEPS: usize = 25;
 
 /// Groups of Postgres planner methods. Each group is disabled in turn, to force a different query plan.
 const DISABLED_PLANS: [&[&str]; 7] = [
-    &["hashjoin"],
-    &["mergejoin", "hashjoin"],
-    &["nestloop"],
-    &["material", "memoize"],
-    &["seqscan"],
-    &["indexscan", "bitmapscan", "indexonlyscan"],
-    &["hashagg", "sort"],
+    &["enable_hashjoin"],
+    &["enable_mergejoin", "enable_hashjoin"],
+    &["enable_nestloop"],
+    &["enable_material", "enable_memoize"],
+    &["enable_seqscan"],
+    &["enable_indexscan", "enable_bitmapscan", "enable_indexonlyscan"],
+    &["enable_hashagg", "enable_sort"],
 ];
 
 fn claim_args(replica: Replica, number: usize) -> Vec<Arg> {
@@ -189,15 +189,12 @@ pub fn test_cases() -> Vec<TestCase> {
     ];
     for (number, disabled_plans) in DISABLED_PLANS.iter().enumerate() {
         let mut steps = vec![insert_many(1, 20), analyze()];
-        steps.extend(disabled_plans.iter().map(|plan| {
-            let name: &'static str = plan_setting(plan);
-            CaseStep::Set(learner("A"), name, "off".to_owned())
-        }));
+        steps.extend(disabled_plans.iter().map(|setting| CaseStep::Set(learner("A"), setting, "off".to_owned())));
         steps.extend([submit("A", 1), submit("A", 2)]);
         cases.push(
             TestCase::new(
                 format!("8-{}", number + 1),
-                format!("plans without {}", disabled_plans.join(" and ")),
+                format!("plans without {}", disabled_plans.join(" and ").replace("enable_", "")),
                 steps,
             )
             .with_condition(Condition::OtherPlans),
@@ -401,22 +398,6 @@ fn ordering_cases() -> [TestCase; 6] {
         )
         .with_condition(Condition::EndOfSummerTime),
     ]
-}
-
-fn plan_setting(plan: &str) -> &'static str {
-    const NAMES: [&str; 10] = [
-        "enable_hashjoin",
-        "enable_mergejoin",
-        "enable_nestloop",
-        "enable_material",
-        "enable_memoize",
-        "enable_seqscan",
-        "enable_indexscan",
-        "enable_bitmapscan",
-        "enable_indexonlyscan",
-        "enable_hashagg",
-    ];
-    NAMES.into_iter().find(|name| name.ends_with(plan)).unwrap_or("enable_sort")
 }
 
 /// Three replicas claim slots at random, inside and outside of transactions, while new slots are added.

@@ -176,8 +176,7 @@ pub(super) fn failure(violation: BrokenRule, trace: &ModelTrace, table: &Transit
         expected,
         observed,
         steps: steps.join("\n") + "\n",
-        evidence: Vec::new(),
-        at: 0,
+
         ..Failure::default()
     }
 }

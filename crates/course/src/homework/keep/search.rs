@@ -4,6 +4,7 @@
 //! lock. A keeps the lock in a fault-free run.
 
 use std::collections::{HashMap, VecDeque};
+use std::hash::Hash;
 
 use super::state::{CallState, HolderPhase, LockRow, ModelState, ModelTransition, StoreReply, Timer};
 use super::table::TransitionTable;
@@ -48,7 +49,7 @@ pub fn search(table: &TransitionTable) -> SearchOutcome {
         HolderPhase::Stopped => Vec::new(),
         _ => state.moves(table).into_iter().filter(|(_, state)| state.now <= MAX_SECOND).collect(),
     };
-    let interleaving_states = match breadth_first(ModelState::start(), successors, safety_violation) {
+    let interleaving_states = match breadth_first(ModelState::start(), |state| state, successors, safety_violation) {
         SearchOutcome::Passed(states) => states,
         violated => return violated,
     };
@@ -60,31 +61,15 @@ pub fn search(table: &TransitionTable) -> SearchOutcome {
         true => fault_free.moves(table),
         false => Vec::new(),
     };
-    match breadth_first(start, fault_free_successors, needless_release) {
+    match breadth_first(start, |fault_free| fault_free.state, fault_free_successors, needless_release) {
         SearchOutcome::Passed(states) => SearchOutcome::Passed(interleaving_states + states),
         violated => violated,
     }
 }
 
-/// A state that [`breadth_first`] can explore.
-trait SearchNode: Copy + Eq + std::hash::Hash {
-    fn state(&self) -> ModelState;
-}
-
-impl SearchNode for ModelState {
-    fn state(&self) -> ModelState {
-        *self
-    }
-}
-
-impl SearchNode for FaultFreeState {
-    fn state(&self) -> ModelState {
-        self.state
-    }
-}
-
-fn breadth_first<S: SearchNode>(
+fn breadth_first<S: Copy + Eq + Hash>(
     start: S,
+    model_state: fn(S) -> ModelState,
     successors: impl Fn(&S) -> Vec<(ModelTransition, S)>,
     broken_rule: impl Fn(&S) -> Option<BrokenRule>,
 ) -> SearchOutcome {
@@ -98,7 +83,7 @@ fn breadth_first<S: SearchNode>(
             }
             predecessors.insert(successor, Some((state, transition)));
             if let Some(rule) = broken_rule(&successor) {
-                return SearchOutcome::Violation(rule, trace_to(&predecessors, successor));
+                return SearchOutcome::Violation(rule, trace_to(&predecessors, successor, model_state));
             }
             queue.push_back(successor);
         }
@@ -106,10 +91,14 @@ fn breadth_first<S: SearchNode>(
     SearchOutcome::Passed(u32::try_from(predecessors.len()).unwrap_or(u32::MAX))
 }
 
-fn trace_to<S: SearchNode>(predecessors: &HashMap<S, Option<(S, ModelTransition)>>, last: S) -> ModelTrace {
+fn trace_to<S: Copy + Eq + Hash>(
+    predecessors: &HashMap<S, Option<(S, ModelTransition)>>,
+    last: S,
+    model_state: fn(S) -> ModelState,
+) -> ModelTrace {
     let (mut trace, mut current) = (ModelTrace::new(), last);
     while let Some((before, transition)) = predecessors.get(&current).copied().flatten() {
-        trace.push((transition, current.state()));
+        trace.push((transition, model_state(current)));
         current = before;
     }
     trace.reverse();
@@ -130,20 +119,17 @@ impl FaultFreeState {
     fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, FaultFreeState)> {
         let state = self.state;
         let fault_free = |state| FaultFreeState { state, is_reply_delayed: false };
-        let due = state.due_timers(table);
-        if due.contains(&Timer::Deadline) {
+        let due = state.due_timer(table);
+        if due == Some(Timer::Deadline) {
             return vec![(
                 ModelTransition::TimerFires(Timer::Deadline),
                 fault_free(state.after_timer(Timer::Deadline, table)),
             )];
         }
         // The reply was already delayed by one second, so A must read it now.
+        let reply = state.deliver_reply(table).map(|(transition, state)| (transition, fault_free(state)));
         if self.is_reply_delayed {
-            return state
-                .deliver_reply(table)
-                .into_iter()
-                .map(|(transition, state)| (transition, fault_free(state)))
-                .collect();
+            return Vec::from_iter(reply);
         }
         match state.call {
             CallState::RequestInFlight => vec![(
@@ -152,17 +138,13 @@ impl FaultFreeState {
             )],
             CallState::ReplyInFlight(_) => {
                 let second = ModelState { now: state.now + 1, ..state };
-                let mut moves: Vec<(ModelTransition, FaultFreeState)> = state
-                    .deliver_reply(table)
-                    .into_iter()
-                    .map(|(transition, state)| (transition, fault_free(state)))
-                    .collect();
+                let mut moves = Vec::from_iter(reply);
                 moves.push((ModelTransition::SecondPasses, FaultFreeState { state: second, is_reply_delayed: true }));
                 moves
             }
-            CallState::None => match due.first() {
+            CallState::None => match due {
                 Some(timer) => {
-                    vec![(ModelTransition::TimerFires(*timer), fault_free(state.after_timer(*timer, table)))]
+                    vec![(ModelTransition::TimerFires(timer), fault_free(state.after_timer(timer, table)))]
                 }
                 None => vec![(ModelTransition::SecondPasses, fault_free(ModelState { now: state.now + 1, ..state }))],
             },

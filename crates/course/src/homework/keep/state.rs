@@ -127,9 +127,9 @@ impl ModelState {
     /// Lists every possible next move with its resulting state. Time advances only when none of A's timers is due.
     pub fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, ModelState)> {
         let mut moves = Vec::with_capacity(8);
-        let due = self.due_timers(table);
-        for timer in &due {
-            moves.push((ModelTransition::TimerFires(*timer), self.after_timer(*timer, table)));
+        let due = self.due_timer(table);
+        if let Some(timer) = due {
+            moves.push((ModelTransition::TimerFires(timer), self.after_timer(timer, table)));
         }
         if self.call == CallState::RequestInFlight {
             let reply = self.store_reply();
@@ -155,25 +155,25 @@ impl ModelState {
         if matches!(self.row, LockRow::HeldByA | LockRow::Deleted) && self.now >= self.expires {
             moves.push((ModelTransition::BTakesOver, ModelState { row: LockRow::HeldByB, ..*self }));
         }
-        if due.is_empty() {
+        if due.is_none() {
             moves.push((ModelTransition::SecondPasses, ModelState { now: self.now + 1, ..*self }));
         }
         moves
     }
 
-    /// The timers that are due now. The deadline timer takes priority over the other timers.
-    pub(super) fn due_timers(&self, table: &TransitionTable) -> Vec<Timer> {
+    /// The timer that is due now, if any. The deadline timer takes priority over the other timers.
+    pub(super) fn due_timer(&self, table: &TransitionTable) -> Option<Timer> {
         // Besides the deadline, each phase has one timer, which starts when A sends a request.
         let (deadline_reaction, timer, delay, timer_reaction) = match self.a {
             HolderPhase::Holding => (table.holding_deadline, Timer::RenewDue, table.renew_every, table.renew_due),
             HolderPhase::Renewing => (table.renewing_deadline, Timer::Timeout, table.timeout, table.timed_out),
-            HolderPhase::Asking | HolderPhase::Stopped => return Vec::new(),
+            HolderPhase::Asking | HolderPhase::Stopped => return None,
         };
         if deadline_reaction != Reaction::Ignore && !self.has_deadline_fired && self.now >= self.deadline {
-            return vec![Timer::Deadline];
+            return Some(Timer::Deadline);
         }
         let is_due = timer_reaction != Reaction::Ignore && self.now >= self.sent.saturating_add(delay);
-        if is_due { vec![timer] } else { Vec::new() }
+        is_due.then_some(timer)
     }
 
     pub(super) fn after_timer(&self, timer: Timer, table: &TransitionTable) -> ModelState {

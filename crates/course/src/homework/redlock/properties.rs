@@ -165,8 +165,7 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
         expected,
         observed,
         steps,
-        evidence: Vec::new(),
-        at: 0,
+
         ..Failure::default()
     }
 }

@@ -54,11 +54,7 @@ impl Model {
         if is_own && !seen.keys.contains_key(key) {
             if seen.has_expired {
                 let observed = "the script set a short expiry on the key instead of deleting it";
-                return Err(Violation::new(
-                    Rule::NotFreed,
-                    "the script deletes the lock's key and returns 1",
-                    observed,
-                ));
+                return Err(not_freed(observed));
             }
             self.keys.remove(key);
             *has_freed_lock = true;
@@ -70,11 +66,7 @@ impl Model {
             return Ok(());
         }
         if self.keys.get(&key).is_some_and(|(value, _)| *value == token) {
-            return Err(Violation::new(
-                Rule::NotFreed,
-                "the script deletes the lock's key and returns 1",
-                self.describe(seen, &key),
-            ));
+            return Err(not_freed(self.describe(seen, &key)));
         }
         let expected = i64::from(has_freed_lock);
         match &seen.reply {
@@ -101,11 +93,7 @@ impl Model {
                 }
                 None => return Err(Violation::new(Rule::FreedOther, unchanged, observed())),
                 Some((new_value, _)) if new_value != value && is_own => {
-                    return Err(Violation::new(
-                        Rule::NotFreed,
-                        "the script deletes the lock's key and returns 1",
-                        observed(),
-                    ));
+                    return Err(not_freed(observed()));
                 }
                 Some((new_value, _)) if new_value != value => {
                     return Err(Violation::new(Rule::FreedOther, unchanged, observed()));
@@ -153,4 +141,8 @@ impl Model {
 /// Whether `new_expiry` is later than `old_expiry`. `None` means that the key never expires.
 fn lasts_longer(new_expiry: Option<i64>, old_expiry: Option<i64>) -> bool {
     old_expiry.is_some_and(|old_expiry| new_expiry.is_none_or(|new_expiry| new_expiry > old_expiry))
+}
+
+fn not_freed(observed: impl Into<String>) -> Violation {
+    Violation::new(Rule::NotFreed, "the script deletes the lock's key and returns 1", observed)
 }

@@ -152,14 +152,11 @@ impl Parser<'_> {
     }
 
     fn expression(&mut self) -> Parsed {
-        self.depth += 1;
-        if self.depth > MAX_DEPTH {
-            return Err(self.position().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
-        }
-        let parsed = self
-            .left_associative(&[Operator::Or], |parser| parser.left_associative(&[Operator::And], Parser::comparison));
-        self.depth -= 1;
-        parsed
+        self.nested(|parser| {
+            parser.left_associative(&[Operator::Or], |parser| {
+                parser.left_associative(&[Operator::And], Parser::comparison)
+            })
+        })
     }
 
     /// Parses a left-associative chain of operators of equal precedence.
