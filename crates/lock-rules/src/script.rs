@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use domain::action::{Action, Call, Direction, EventPattern, LinkSet, NodeAction, Request, StoreError, Wait};
 use domain::promise::Promise;
 use domain::setup::{Setup, StrategyName};
-use scenario::{Expect, Scenario, Step};
+use scenario::{Expect, Scenario};
 
 use crate::plan::{
     LEASE_MS, PlannedStrike, RENEWALS_PER_HOLD, RenewalMode, ScriptKind, ScriptedFault, ScriptedRun, StrikeMoment,
@@ -42,15 +42,7 @@ pub(crate) fn scenario(strategy: StrategyName, title: String, steps: Vec<Action>
         schedules: domain::catalog::defaults()[..1].to_vec(),
         ..Setup::default()
     };
-    Scenario {
-        name: "lock-test".to_owned(),
-        title,
-        timed: false,
-        setup,
-        steps: steps.into_iter().map(|action| Step { span: 0..0, action }).collect(),
-        expect: Expect::default(),
-        homework: None,
-    }
+    Scenario::new("lock-test".to_owned(), title, setup, steps)
 }
 
 /// The replica that a step of this crate is about. No such step names more than one.

@@ -11,7 +11,7 @@ use domain::setup::{Gated, Handler, Setup, restart_delay_ms};
 use domain::strategy::{LockAt, SYNC_STANDBY, StrategyInfo};
 
 use self::Actor::{A, All, B};
-use crate::{Expect, Scenario, Step};
+use crate::Scenario;
 
 /// Who makes a move.
 #[derive(Clone, Copy)]
@@ -49,15 +49,8 @@ pub fn script_among(incident: Incident, base_setup: &Setup, replicas: usize) -> 
         Incident::StoreRestarts => script.restart(*info.uses.first()?),
         Incident::StoreFailsOver => script.fail_over(),
     }
-    Some(Scenario {
-        name: incident.name().to_owned(),
-        title: incident.title_among(&script.setup.replicas).to_owned(),
-        timed: false,
-        setup: script.setup,
-        steps: script.actions.into_iter().map(|action| Step { span: 0..0, action }).collect(),
-        expect: Expect::default(),
-        homework: None,
-    })
+    let title = incident.title_among(&script.setup.replicas).to_owned();
+    Some(Scenario::new(incident.name().to_owned(), title, script.setup, script.actions))
 }
 
 /// `base_setup`, with what the incident takes for granted: equal replicas that do not wait for a busy lock, and

@@ -81,6 +81,12 @@ impl Homework {
 }
 
 impl Scenario {
+    /// A scenario that only plays `actions`, and expects nothing.
+    pub fn new(name: String, title: String, setup: Setup, actions: impl IntoIterator<Item = Action>) -> Scenario {
+        let steps = actions.into_iter().map(|action| Step { span: 0..0, action }).collect();
+        Scenario { name, title, timed: false, setup, steps, expect: Expect::default(), homework: None }
+    }
+
     /// Whether the scenario has any expectation or assertion. Without one, a run proves nothing.
     pub fn expects_something(&self) -> bool {
         // A homework scenario always has expectations: the rules of its exercise.

@@ -6,7 +6,7 @@ use domain::guard::Guard;
 use domain::harm::Harm;
 use domain::ids::{Endpoint, Gate};
 use domain::machine::Outcome;
-use scenario::{Expect, Scenario, Step};
+use scenario::Scenario;
 
 use super::SearchScope;
 use crate::model::world::{LOCK, NAMES};
@@ -62,15 +62,8 @@ pub struct Counterexample {
 impl Counterexample {
     pub(super) fn new(scope: &SearchScope, harm: Harm, moves: &[ScriptMove]) -> Counterexample {
         let actions = moves.iter().enumerate().flat_map(|(index, script_move)| script_move.actions(scope, index == 0));
-        let scenario = Scenario {
-            name: format!("search-{}", harm.name()),
-            title: format!("How can this break? {}", harm.title()),
-            timed: false,
-            setup: scope.setup.clone(),
-            steps: actions.map(|action| Step { span: 0..0, action }).collect(),
-            expect: Expect::default(),
-            homework: None,
-        };
+        let title = format!("How can this break? {}", harm.title());
+        let scenario = Scenario::new(format!("search-{}", harm.name()), title, scope.setup.clone(), actions);
         Counterexample { moves: moves.iter().map(|script_move| script_move.sentence(scope)).collect(), scenario }
     }
 }

@@ -13,7 +13,7 @@ use domain::guard::Guard;
 use domain::ids::Endpoint;
 use domain::setup::{Gated, ReplicaSetup, Setup};
 use domain::strategy::your_lock;
-use scenario::{Expect, Scenario, Step};
+use scenario::Scenario;
 
 use super::answer::LockAnswer;
 
@@ -109,15 +109,9 @@ impl NightScript {
 
     /// The set-up, with all steps that may be played.
     pub fn scenario(&self) -> Scenario {
-        Scenario {
-            name: format!("your-lock-{}", self.night.id()),
-            title: format!("Night {}: {}", self.night.number(), self.night.title()),
-            timed: false,
-            setup: self.setup.clone(),
-            steps: self.steps.iter().map(|(_, action)| Step { span: 0..0, action: action.clone() }).collect(),
-            expect: Expect::default(),
-            homework: None,
-        }
+        let title = format!("Night {}: {}", self.night.number(), self.night.title());
+        let actions = self.steps.iter().map(|(_, action)| action.clone());
+        Scenario::new(format!("your-lock-{}", self.night.id()), title, self.setup.clone(), actions)
     }
 
     fn wake_together(&mut self) {
