@@ -223,6 +223,14 @@ impl Task {
         Task { id, tab: id, marks: DONE_ONLY, hints: &[], check: Check::Puzzle(puzzle) }
     }
 
+    const fn of_check(id: &'static str, marks: &'static [&'static str], check: Check) -> Task {
+        Task { id, tab: id, marks, hints: &[], check }
+    }
+
+    const fn with_hints(self, hints: &'static [&'static str]) -> Task {
+        Task { hints, ..self }
+    }
+
     const fn on_tab(self, tab: &'static str) -> Task {
         Task { tab, ..self }
     }

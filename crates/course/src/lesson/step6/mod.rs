@@ -30,13 +30,8 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const TASKS: &[Task] = &[
-    Task {
-        id: "a",
-        tab: "a",
-        marks: &["one", "two", "three"],
-        hints: &["no-race", "too-few"],
-        check: Check::Matrix(three_faults_measured),
-    },
+    Task::of_check("a", &["one", "two", "three"], Check::Matrix(three_faults_measured))
+        .with_hints(&["no-race", "too-few"]),
     Task::of_scenes("b", &["three", "four"]),
     Task::of_scenes("c", &["acquiring", "holding"]),
     Task::of_scenes("d", &["unbounded", "bounded"]),

@@ -22,36 +22,33 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const TASKS: &[Task] = &[
-    Task {
-        id: "a",
-        tab: "a",
-        marks: &["held", "failed"],
-        hints: &["nothing-run", "no-verdict", "one-alone", "no-fault", "never-failed", "never-held"],
-        check: Check::OwnRuns(holds_and_fails),
-    },
-    Task {
-        id: "b",
-        tab: "b",
-        marks: DONE_ONLY,
-        hints: &["nothing-imported", "other-script", "other-figures"],
-        check: Check::OwnRuns(same_on_command_line),
-    },
-    Task {
-        id: "c",
-        tab: "c",
-        marks: DONE_ONLY,
-        hints: &["no-chaos", "idle-chaos", "once", "differs"],
-        check: Check::OwnRuns(same_seed_twice),
-    },
+    Task::of_check("a", &["held", "failed"], Check::OwnRuns(holds_and_fails)).with_hints(&[
+        "nothing-run",
+        "no-verdict",
+        "one-alone",
+        "no-fault",
+        "never-failed",
+        "never-held",
+    ]),
+    Task::of_check("b", DONE_ONLY, Check::OwnRuns(same_on_command_line)).with_hints(&[
+        "nothing-imported",
+        "other-script",
+        "other-figures",
+    ]),
+    Task::of_check("c", DONE_ONLY, Check::OwnRuns(same_seed_twice)).with_hints(&[
+        "no-chaos",
+        "idle-chaos",
+        "once",
+        "differs",
+    ]),
     Task::of_scenes("d", DONE_ONLY),
     Task::of_scenes("e", &["green"]),
-    Task {
-        id: "f",
-        tab: "f",
-        marks: &["failed", "held"],
-        hints: &["no-hit", "both-held", "after-check", "both-failed"],
-        check: Check::LearnerTest(catches_the_bug),
-    },
+    Task::of_check("f", &["failed", "held"], Check::LearnerTest(catches_the_bug)).with_hints(&[
+        "no-hit",
+        "both-held",
+        "after-check",
+        "both-failed",
+    ]),
 ];
 
 impl ScenarioRun {

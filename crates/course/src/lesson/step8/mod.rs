@@ -36,41 +36,27 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const TASKS: &[Task] = &[
-    Task {
-        id: "a",
-        tab: "a",
-        marks: DONE_ONLY,
-        hints: &["nothing-said", "nothing-run", "too-few"],
-        check: Check::Matrix(enough_cells_predicted),
-    },
+    Task::of_check("a", DONE_ONLY, Check::Matrix(enough_cells_predicted)).with_hints(&[
+        "nothing-said",
+        "nothing-run",
+        "too-few",
+    ]),
     Task::of_scenes("b", &["none", "max-seen", "current-epoch", "unique-slot"]),
-    Task {
-        id: "c",
-        tab: "c",
-        marks: DONE_ONLY,
-        hints: &["no-guard", "incomplete", "not-covered"],
-        check: Check::Matrix(covers_required_faults),
-    },
-    Task {
-        id: "d",
-        tab: "d",
-        marks: DONE_ONLY,
-        hints: &["unanswered", "too-few"],
-        check: Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, MIN_CORRECT_ANSWERS)),
-    },
+    Task::of_check("c", DONE_ONLY, Check::Matrix(covers_required_faults)).with_hints(&[
+        "no-guard",
+        "incomplete",
+        "not-covered",
+    ]),
+    Task::of_check("d", DONE_ONLY, Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, MIN_CORRECT_ANSWERS)))
+        .with_hints(&["unanswered", "too-few"]),
     Task::of_scenes("e", &["token", "crash"]),
     Task::of_scenes("f", &["token"]),
     Task::of_scenes("g", DONE_ONLY),
     Task::of_scenes("h", DONE_ONLY),
     Task::of_scenes("i", &["lives", "gone"]),
     Task::of_puzzle("p", "late-payment"),
-    Task {
-        id: "q",
-        tab: "q",
-        marks: DONE_ONLY,
-        hints: &["unanswered", "too-few"],
-        check: Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, EXTRA_QUESTION_COUNT)),
-    },
+    Task::of_check("q", DONE_ONLY, Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, EXTRA_QUESTION_COUNT)))
+        .with_hints(&["unanswered", "too-few"]),
 ];
 
 /// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.
