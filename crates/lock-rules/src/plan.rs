@@ -6,6 +6,7 @@
 use domain::action::{Request, StoreError};
 use domain::ids::Endpoint;
 use domain::strategy::own::AdapterProfile;
+use strum::VariantArray;
 
 use crate::lasting::LastingCondition;
 use crate::transcript::{FaultKind, LockCall, StoreMessage, Transcript};
@@ -115,7 +116,7 @@ pub(crate) struct TargetRequest {
     pub command: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 pub(crate) enum ScriptedFault {
     /// The store runs the request, and then A dies.
     Kill,
@@ -141,19 +142,7 @@ pub(crate) enum ScriptedFault {
     ErrorReply,
 }
 
-const FAULTS_FOR_ANY_REQUEST: &[ScriptedFault] = &[
-    ScriptedFault::Kill,
-    ScriptedFault::LateRequest,
-    ScriptedFault::LateRequestAfterRelease,
-    ScriptedFault::SlowReply,
-    ScriptedFault::LostReply,
-    ScriptedFault::LostRequest,
-    ScriptedFault::LostReplyAndRetry,
-    ScriptedFault::ScriptsForgotten,
-    ScriptedFault::CancelBefore,
-    ScriptedFault::CancelAfter,
-    ScriptedFault::ErrorReply,
-];
+const FAULTS_FOR_ANY_REQUEST: &[ScriptedFault] = ScriptedFault::VARIANTS;
 const FAULTS_THAT_FAIL_A_CALL: &[ScriptedFault] =
     &[ScriptedFault::LostReply, ScriptedFault::LostRequest, ScriptedFault::CancelBefore, ScriptedFault::CancelAfter];
 const FAULTS_FOR_FIRST_ACQUIRE: &[ScriptedFault] =

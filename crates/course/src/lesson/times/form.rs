@@ -1,11 +1,13 @@
 //! The fields of the page. They keep what was typed, so that a mistake can be shown beside its field.
 
 use film::span;
+use strum::VariantArray;
 
 use super::duration::{self, DurationError};
 use super::{HOUR, LONGEST_PERIOD_MS, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case")]
 pub enum TimesField {
     Period,
     Usual,
@@ -30,25 +32,11 @@ pub struct FieldProblem {
 }
 
 impl TimesField {
-    pub const ALL: [TimesField; 6] = [
-        TimesField::Period,
-        TimesField::Usual,
-        TimesField::Slowest,
-        TimesField::Late,
-        TimesField::AtLeast,
-        TimesField::AtMost,
-    ];
+    pub const ALL: [TimesField; Self::VARIANTS.len()] = *Self::VARIANTS.first_chunk().unwrap();
 
     /// Its name in the page's address.
     pub fn name(self) -> &'static str {
-        match self {
-            TimesField::Period => "period",
-            TimesField::Usual => "usual",
-            TimesField::Slowest => "slowest",
-            TimesField::Late => "late",
-            TimesField::AtLeast => "at_least",
-            TimesField::AtMost => "at_most",
-        }
+        self.into()
     }
 
     pub fn label(self) -> &'static str {
