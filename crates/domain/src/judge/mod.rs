@@ -134,6 +134,7 @@ impl Judge {
     }
 
     /// Finds the writes that were accepted under an outdated grant, in the whole run and across all set-up changes.
+    #[cfg(test)]
     pub fn stale_effects(&self) -> Vec<Finding> {
         stale::find(&FactsView::new(&self.facts, 0, 0))
     }

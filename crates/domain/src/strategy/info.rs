@@ -73,8 +73,6 @@ pub enum LockScope {
     Schedule,
     /// One lock per slot, that is, per firing of a schedule.
     Slot,
-    /// One lock for everything: its holder is the leader.
-    Election,
 }
 
 impl LockScope {
@@ -83,7 +81,6 @@ impl LockScope {
         match self {
             LockScope::Schedule => slot.schedule.clone(),
             LockScope::Slot => slot.to_string(),
-            LockScope::Election => "leader".to_owned(),
         }
     }
 }
