@@ -25,7 +25,7 @@ use serde::Deserialize;
 
 use super::App;
 use super::learner::Learner;
-use super::pages::{problem, show};
+use super::pages::{PageResult, show};
 use super::problem::ApiError;
 use crate::application::recorded;
 
@@ -71,29 +71,23 @@ struct RunQuery {
     at: Option<u64>,
 }
 
+/// Redirects to the stored run. The run belongs to nobody, so no visitor can rename or delete it for the others.
 async fn recorded_run(
     State(app): State<App>,
     Path((name, fault)): Path<(String, String)>,
     Query(query): Query<RunQuery>,
-) -> Response {
-    store_recorded(&app, &name, &fault, query).await.map_or_else(problem, |path| Redirect::to(&path).into_response())
-}
-
-/// Returns the run's address. The run belongs to nobody, so no visitor can rename or delete it for the others.
-async fn store_recorded(app: &App, name: &str, fault: &str, query: RunQuery) -> Result<String, ApiError> {
-    let events = recorded_events(name, fault)?;
+) -> PageResult {
+    let events = recorded_events(&name, &fault)?;
     let is_requested_tick =
         |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == query.tick);
     let tick_seq = events.iter().find(|event| is_requested_tick(&event.kind)).map(|event| event.seq);
     let at_parameter = query.at.or(tick_seq).map(|seq| format!("?at={seq}"));
-    Ok(format!("/runs/{}{}", app.archive.save(None, &events).await?, at_parameter.unwrap_or_default()))
+    let id = app.archive.save(None, &events).await?;
+    Ok(Redirect::to(&format!("/runs/{id}{}", at_parameter.unwrap_or_default())).into_response())
 }
 
-async fn page(State(app): State<App>) -> Response {
-    match results(app).await {
-        Ok(results) => show(Page::Application(results)),
-        Err(error) => problem(error),
-    }
+async fn page(State(app): State<App>) -> PageResult {
+    Ok(show(Page::Application(results(app).await?)))
 }
 
 async fn results(app: App) -> Result<Option<ApplicationPage>, ApiError> {
@@ -109,11 +103,9 @@ struct RunForm {
     fault: Option<Trial>,
 }
 
-async fn submit_form(State(app): State<App>, learner: Learner, Form(form): Form<RunForm>) -> Response {
-    let Some(table) = app.application else { return problem(NO_APPLICATION) };
+async fn submit_form(State(app): State<App>, learner: Learner, Form(form): Form<RunForm>) -> PageResult {
+    let table = app.application.ok_or(NO_APPLICATION)?;
     let trials = form.fault.map_or(Trial::ALL.to_vec(), |trial| vec![trial]);
-    match table.start(&trials, learner.0) {
-        Ok(()) => Redirect::to("/app").into_response(),
-        Err(busy) => problem(ApiError::Conflict(busy.to_string())),
-    }
+    table.start(&trials, learner.0).map_err(|busy| ApiError::Conflict(busy.to_string()))?;
+    Ok(Redirect::to("/app").into_response())
 }

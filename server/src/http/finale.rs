@@ -24,7 +24,7 @@ use serde::Deserialize;
 
 use super::App;
 use super::learner::Learner;
-use super::lesson::wants_json;
+use super::lesson::{UNKNOWN_BUTTON, wants_json};
 use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
@@ -94,8 +94,7 @@ async fn submit_form(
 }
 
 fn parse_request(fields: &[(String, String)]) -> Result<FinaleRequest, TutorError> {
-    let unknown =
-        || TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
+    let unknown = || TutorError::Bad(UNKNOWN_BUTTON.to_owned());
     match fields.first().map(|(name, value)| (name.as_str(), value.as_str())) {
         Some(("turn_on", switch)) => Ok(FinaleRequest::TurnOn(switch.parse()?)),
         Some(("turn_off", switch)) => Ok(FinaleRequest::TurnOff(switch.parse()?)),

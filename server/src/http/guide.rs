@@ -21,7 +21,7 @@ use course::lesson::advice::JobProfile;
 
 use super::learner::Learner;
 use super::lesson::{RATE_LIMIT_BURST, REQUESTS_PER_SECOND, wants_json};
-use super::pages::{problem, show};
+use super::pages::{PageResult, problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use super::{App, archive};
@@ -39,12 +39,10 @@ fn read(answers: &Answers) -> Result<JobProfile, ApiError> {
         .map_err(|error| ApiError::Bad(format!("The answers cannot be read: {error}. Open {PATH} to start again.")))
 }
 
-async fn page(State(app): State<App>, Query(answers): Query<Answers>, learner: Learner) -> Response {
-    let guide = async {
-        let job = if answers.is_empty() { app.tutor.job(&learner.0).await? } else { read(&answers)? };
-        Ok::<_, ApiError>(app.tutor.guide(&learner.0, &job).await?)
-    };
-    guide.await.map_or_else(problem, |guide| show(Page::Lesson(LessonPage::Guide(Box::new(guide)))))
+async fn page(State(app): State<App>, Query(answers): Query<Answers>, learner: Learner) -> PageResult {
+    let job = if answers.is_empty() { app.tutor.job(&learner.0).await? } else { read(&answers)? };
+    let guide = app.tutor.guide(&learner.0, &job).await?;
+    Ok(show(Page::Lesson(LessonPage::Guide(Box::new(guide)))))
 }
 
 async fn submit(

@@ -30,7 +30,7 @@ use course::lesson::learner_test::LearnerTest;
 use super::App;
 use super::homework::homework_progress;
 use super::learner::Learner;
-use super::pages::{problem, show};
+use super::pages::{PageResult, problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::tutor::{TutorError, learner_test, progress};
@@ -44,7 +44,7 @@ pub(super) const RATE_LIMIT_BURST: u32 = 40;
 pub(super) const MAX_PROGRESS_BYTES: usize = 16 * 1024 * 1024;
 pub(super) const PROGRESS_PATH: &str = "/api/lesson/progress";
 
-const UNKNOWN_BUTTON: &str = "The server does not know this button. The page may be outdated, so reload it.";
+pub(super) const UNKNOWN_BUTTON: &str = "The server does not know this button. The page may be outdated, so reload it.";
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
@@ -76,29 +76,20 @@ impl From<TutorError> for ApiError {
     }
 }
 
-async fn agenda(State(app): State<App>, learner: Learner) -> Response {
-    match tokio::try_join!(app.tutor.lesson_progress(&learner.0), app.tutor.route_stop(&learner.0)) {
-        Ok((progress, route)) => show(Page::Lesson(LessonPage::Agenda(progress.steps(), route))),
-        Err(error) => problem(ApiError::lab(error)),
-    }
+async fn agenda(State(app): State<App>, learner: Learner) -> PageResult {
+    let (progress, route) = tokio::try_join!(app.tutor.lesson_progress(&learner.0), app.tutor.route_stop(&learner.0))?;
+    Ok(show(Page::Lesson(LessonPage::Agenda(progress.steps(), route))))
 }
 
-async fn resume_short_route(State(app): State<App>, learner: Learner) -> Response {
-    match app.tutor.route_stop(&learner.0).await {
-        Ok(stop) => Redirect::to(&short_route::path_of(stop.map_or(1, |stop| stop.number))).into_response(),
-        Err(error) => problem(ApiError::lab(error)),
-    }
+async fn resume_short_route(State(app): State<App>, learner: Learner) -> PageResult {
+    let stop = app.tutor.route_stop(&learner.0).await?;
+    Ok(Redirect::to(&short_route::path_of(stop.map_or(1, |stop| stop.number))).into_response())
 }
 
-async fn certificate(State(app): State<App>, learner: Learner) -> Response {
-    let certificate_data = async {
-        let homework = homework_progress(&app, &learner).await?;
-        Ok::<_, TutorError>(CertificateData { homework, ..app.tutor.proved(&learner.0).await? })
-    };
-    match certificate_data.await {
-        Ok(certificate_data) => show(Page::Lesson(LessonPage::Certificate(Box::new(certificate_data)))),
-        Err(error) => problem(error.into()),
-    }
+async fn certificate(State(app): State<App>, learner: Learner) -> PageResult {
+    let homework = homework_progress(&app, &learner).await?;
+    let certificate_data = CertificateData { homework, ..app.tutor.proved(&learner.0).await? };
+    Ok(show(Page::Lesson(LessonPage::Certificate(Box::new(certificate_data)))))
 }
 
 async fn step(
@@ -106,25 +97,20 @@ async fn step(
     Path(step): Path<String>,
     Query(query): Query<BTreeMap<String, String>>,
     learner: Learner,
-) -> Response {
+) -> PageResult {
     let is_on_route = query.get("route").is_some_and(|route| route == "short");
-    let page = async {
-        let step = find_step(&step)?;
-        if let Some(scene) = query.get("scene") {
-            app.tutor.select(&learner.0, step, scene).await?;
-        }
-        let mut page = app.tutor.page(&learner.0, step).await?;
-        if !is_on_route {
-            app.tutor.set_route_stop(&learner.0, None).await?;
-        } else if let Some(stop) = short_route::join(&mut page) {
-            app.tutor.set_route_stop(&learner.0, Some(stop)).await?;
-        }
-        Ok::<_, TutorError>(page)
-    };
-    match page.await {
-        Ok(page) => show(Page::Lesson(LessonPage::Step(Box::new(page)))),
-        Err(error) => problem(error.into()),
+
+    let step = find_step(&step)?;
+    if let Some(scene) = query.get("scene") {
+        app.tutor.select(&learner.0, step, scene).await?;
     }
+    let mut page = app.tutor.page(&learner.0, step).await?;
+    if !is_on_route {
+        app.tutor.set_route_stop(&learner.0, None).await?;
+    } else if let Some(stop) = short_route::join(&mut page) {
+        app.tutor.set_route_stop(&learner.0, Some(stop)).await?;
+    }
+    Ok(show(Page::Lesson(LessonPage::Step(Box::new(page)))))
 }
 
 async fn learner_state(

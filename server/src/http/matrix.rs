@@ -31,7 +31,8 @@ use testers::matrix::faults;
 
 use super::App;
 use super::learner::Learner;
-use super::pages::{problem, show};
+use super::lesson::UNKNOWN_BUTTON;
+use super::pages::{PageResult, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::matrix::board::{BoardError, MatrixBoard, is_main};
@@ -152,12 +153,8 @@ impl From<StartError> for ApiError {
     }
 }
 
-async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Learner) -> Response {
-    let shown = async { Ok::<_, ApiError>(app.board.page(&learner.0, params.into_query()?).await?) };
-    match shown.await {
-        Ok(page) => show(Page::Matrix(Box::new(page))),
-        Err(error) => problem(error),
-    }
+async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Learner) -> PageResult {
+    Ok(show(Page::Matrix(Box::new(app.board.page(&learner.0, params.into_query()?).await?))))
 }
 
 /// The event at which a recorded run opens.
@@ -171,12 +168,10 @@ async fn recorded(
     Path(name): Path<String>,
     Query(query): Query<RecordedRunQuery>,
     learner: Learner,
-) -> Response {
+) -> PageResult {
     let at = query.at.map(|seq| format!("?at={seq}")).unwrap_or_default();
-    match app.board.store_recorded(&learner.0, &name).await {
-        Ok(id) => Redirect::to(&format!("/runs/{id}{at}")).into_response(),
-        Err(error) => problem(error.into()),
-    }
+    let id = app.board.store_recorded(&learner.0, &name).await?;
+    Ok(Redirect::to(&format!("/runs/{id}{at}")).into_response())
 }
 
 async fn page_data(
@@ -210,16 +205,10 @@ async fn submit_form(
     Query(params): Query<Params>,
     learner: Learner,
     Form(fields): Form<Vec<(String, String)>>,
-) -> Response {
-    let result = async {
-        let query = params.into_query()?;
-        execute(&app, &learner, &query, parse_command(&fields)?).await?;
-        Ok::<_, ApiError>(query.after(&fields))
-    };
-    match result.await {
-        Ok(query) => Redirect::to(&query.href()).into_response(),
-        Err(error) => problem(error),
-    }
+) -> PageResult {
+    let query = params.into_query()?;
+    execute(&app, &learner, &query, parse_command(&fields)?).await?;
+    Ok(Redirect::to(&query.after(&fields).href()).into_response())
 }
 
 /// Handles a button press that the hydrated matrix page sends in the background.
@@ -235,8 +224,7 @@ async fn submit_in_background(
 }
 
 fn parse_command(fields: &[(String, String)]) -> Result<MatrixCommand, ApiError> {
-    let unknown =
-        || ApiError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
+    let unknown = || ApiError::Bad(UNKNOWN_BUTTON.to_owned());
     let [(name, value)] = fields else { return Err(unknown()) };
     Ok(match name.as_str() {
         "predict" => {

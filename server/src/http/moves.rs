@@ -4,7 +4,7 @@ use app::Page;
 use app::run::data::MovesPage;
 use app::stage::StageView;
 use axum::extract::{Query, State};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use axum::routing::get;
 use axum::{Form, Router};
 use domain::action::Action;
@@ -15,7 +15,7 @@ use serde::Deserialize;
 use super::App;
 use super::learner::Learner;
 use super::live::why_only_in_files;
-use super::pages::{not_opened, problem, show};
+use super::pages::{PageResult, not_opened, show};
 use super::problem::ApiError;
 
 pub fn router() -> Router<App> {
@@ -59,24 +59,17 @@ impl MovesQuery {
 }
 
 /// Asks for confirmation before replaying a step-by-step session from a URL, because that ends the current session.
-async fn moves(State(app): State<App>, Query(query): Query<MovesQuery>) -> Response {
-    match query.read_for(&app) {
-        Ok((_, actions)) => {
-            let moves = actions.iter().filter(|action| !matches!(action, Action::PassTime { .. }));
-            let lines = moves.map(move_list::short_form).collect();
-            show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, view: query.view, lines }))
-        }
-        Err(error) => problem(error),
-    }
+async fn moves(State(app): State<App>, Query(query): Query<MovesQuery>) -> PageResult {
+    let (_, actions) = query.read_for(&app)?;
+    let moves = actions.iter().filter(|action| !matches!(action, Action::PassTime { .. }));
+    let lines = moves.map(move_list::short_form).collect();
+    Ok(show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, view: query.view, lines })))
 }
 
 /// Starts a new live session and replays the learner's moves that the form lists. The learner's previous session is
 /// saved as a run.
-async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<MovesQuery>) -> Response {
-    let (setup, actions) = match form.read_for(&app) {
-        Ok(read) => read,
-        Err(error) => return problem(error),
-    };
+async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<MovesQuery>) -> PageResult {
+    let (setup, actions) = form.read_for(&app)?;
     // Use a separate task, so that the replay finishes even if the client disconnects.
     let sessions = app.sessions.clone();
     let change = tokio::spawn(async move {
@@ -84,11 +77,10 @@ async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<M
         tokio::spawn(async move { live.play(actions.into_iter().map(ListedMove::listed).collect()).await });
         Ok(())
     });
-    match change.await {
-        Ok(Ok(())) => Redirect::to(&StageView::link(StageView::named(&form.view), "/lab")).into_response(),
-        Ok(Err(error)) => {
-            not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves), ("view", &form.view)])
-        }
-        Err(error) => problem(ApiError::lab(error)),
+    if let Err(error) = change.await.map_err(ApiError::lab)? {
+        let fields = [("setup", &*form.setup), ("do", &form.moves), ("view", &form.view)];
+        return Ok(not_opened(&app, error, "/lab/moves", &fields));
     }
+
+    Ok(Redirect::to(&StageView::link(StageView::named(&form.view), "/lab")).into_response())
 }

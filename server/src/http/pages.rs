@@ -54,12 +54,11 @@ async fn wait_in_queue(State(app): State<App>, learner: Learner) -> Json<usize> 
     Json(app.sessions.wait_in_queue(&learner.0))
 }
 
-async fn run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
+async fn run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> PageResult {
     app.sessions.keep_link(&id);
-    run_page(&app, id, &learner).await.map_or_else(problem, |mut page| {
-        page.has_successor = !page.owner && app.sessions.successor(&page.id).is_some();
-        show_run(page)
-    })
+    let mut page = run_page(&app, id, &learner).await?;
+    page.has_successor = !page.owner && app.sessions.successor(&page.id).is_some();
+    Ok(show_run(page))
 }
 
 /// Without `no-store`, the browser's Back button would show a live run that has since been replaced.
@@ -80,38 +79,32 @@ async fn latest(State(app): State<App>, Path(id): Path<String>) -> Response {
 }
 
 /// Ends the learner's live session, which makes room for another learner, and shows the stored run.
-async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
-    let ended = async {
-        check_owner(&app, &id, &learner).await?;
-        if let Ok(live) = owned_session(&app, &id, &learner) {
-            if live.tag().is_none() {
-                app.sessions.forget_links(&learner.0);
-            }
-            // Use a separate task, so that the run is stored even if the client disconnects.
-            tokio::spawn(async move { live.suspend(CloseReason::EndedByOwner).await }).await.map_err(ApiError::lab)?;
+async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> PageResult {
+    check_owner(&app, &id, &learner).await?;
+    if let Ok(live) = owned_session(&app, &id, &learner) {
+        if live.tag().is_none() {
+            app.sessions.forget_links(&learner.0);
         }
-        Ok(Redirect::to(&format!("/runs/{id}")).into_response())
-    };
-    ended.await.unwrap_or_else(problem)
+        // Use a separate task, so that the run is stored even if the client disconnects.
+        tokio::spawn(async move { live.suspend(CloseReason::EndedByOwner).await }).await.map_err(ApiError::lab)?;
+    }
+    Ok(Redirect::to(&format!("/runs/{id}")).into_response())
 }
 
 /// Compares two runs. If the URL names only one run, shows a list from which to pick the second.
-async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String)>>, learner: Learner) -> Response {
+async fn compare(State(app): State<App>, Query(query): Query<Vec<(String, String)>>, learner: Learner) -> PageResult {
     let ids: Vec<String> = query.into_iter().filter(|(name, _)| name == "run").map(|(_, id)| id).collect();
-    let page = async {
-        match ids.as_slice() {
-            [only_id] => {
-                let others = app.archive.list(&learner.0).await?;
-                Ok(Page::CompareWith(Box::new(load_compared_run(&app, only_id).await?), others))
-            }
-            [a, b] => {
-                let runs = [load_compared_run(&app, a).await?, load_compared_run(&app, b).await?];
-                Ok(Page::Compare(Box::new(runs)))
-            }
-            _ => Err(ApiError::Bad(format!("Select exactly two runs to compare. You selected {}.", ids.len()))),
+    match ids.as_slice() {
+        [only_id] => {
+            let others = app.archive.list(&learner.0).await?;
+            Ok(show(Page::CompareWith(Box::new(load_compared_run(&app, only_id).await?), others)))
         }
-    };
-    page.await.map_or_else(problem, show)
+        [a, b] => {
+            let runs = [load_compared_run(&app, a).await?, load_compared_run(&app, b).await?];
+            Ok(show(Page::Compare(Box::new(runs))))
+        }
+        _ => Err(ApiError::Bad(format!("Select exactly two runs to compare. You selected {}.", ids.len())).into()),
+    }
 }
 
 async fn load_compared_run(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
@@ -134,11 +127,8 @@ fn name_after_faults(state: &mut RunProjection) {
     }
 }
 
-async fn runs(State(app): State<App>, learner: Learner) -> Response {
-    match app.archive.list(&learner.0).await {
-        Ok(runs) => show(Page::Runs(runs)),
-        Err(error) => problem(error.into()),
-    }
+async fn runs(State(app): State<App>, learner: Learner) -> PageResult {
+    Ok(show(Page::Runs(app.archive.list(&learner.0).await?)))
 }
 
 pub(super) fn show(page: Page) -> Response {
@@ -166,6 +156,24 @@ pub(super) async fn run_page(app: &App, id: String, learner: &Learner) -> Result
         Box::new(page)
     };
     tokio::task::spawn_blocking(page).await.map_err(ApiError::lab)
+}
+
+/// What the handler of a page returns.
+pub(super) type PageResult = Result<Response, PageError>;
+
+/// An error that is shown as a page, and not as JSON.
+pub(super) struct PageError(ApiError);
+
+impl<E: Into<ApiError>> From<E> for PageError {
+    fn from(error: E) -> Self {
+        PageError(error.into())
+    }
+}
+
+impl IntoResponse for PageError {
+    fn into_response(self) -> Response {
+        problem(self.0)
+    }
 }
 
 /// Show an error as a page.

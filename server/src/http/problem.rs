@@ -7,6 +7,7 @@ use axum::Json;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use domain::event::Blame;
+use engine::error::LabError;
 use serde::Serialize;
 
 use crate::control::archive::RunArchiveError;
@@ -70,6 +71,12 @@ impl ApiError {
             ApiError::Full(_) => (StatusCode::SERVICE_UNAVAILABLE, "The lab is full", Blame::Lab),
             ApiError::Lab(_) => (StatusCode::INTERNAL_SERVER_ERROR, "The lab failed", Blame::Lab),
         }
+    }
+}
+
+impl From<LabError> for ApiError {
+    fn from(error: LabError) -> Self {
+        ApiError::lab(error)
     }
 }
 

@@ -2,13 +2,13 @@
 
 use app::run::puzzle::{PuzzleCommand, PuzzleState};
 use axum::extract::{Path, Query, State};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use axum::routing::post;
 use axum::{Json, Router};
 
 use super::App;
 use super::learner::Learner;
-use super::pages::problem;
+use super::pages::PageResult;
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::tutor::puzzle::KnownEvents;
@@ -34,12 +34,10 @@ async fn command(
 }
 
 /// Plays a solution, and leads to its run.
-async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
-    let Some(puzzle) = course::lesson::puzzle::find(&id) else { return problem(ApiError::NotFound("puzzle")) };
-    match app.tutor.play_solution(&learner.0, puzzle).await {
-        Ok(run) => Redirect::to(&format!("/runs/{run}")).into_response(),
-        Err(error) => problem(error.into()),
-    }
+async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> PageResult {
+    let puzzle = course::lesson::puzzle::find(&id).ok_or(ApiError::NotFound("puzzle"))?;
+    let run = app.tutor.play_solution(&learner.0, puzzle).await?;
+    Ok(Redirect::to(&format!("/runs/{run}")).into_response())
 }
 
 /// Works in a task of its own, so that a move is completed even if the client disconnects.

@@ -17,15 +17,15 @@ pub(super) async fn download_attempt(
     learner: Learner,
 ) -> Result<impl IntoResponse, ApiError> {
     let exercise = find_exercise(&name)?;
-    let control = app.homework.control().await.map_err(ApiError::lab)?;
-    let text = control.submitted_text(&learner.0, exercise.slug, number).await.map_err(ApiError::lab)?;
+    let control = app.homework.control().await?;
+    let text = control.submitted_text(&learner.0, exercise.slug, number).await?;
     let (name, content) = answer_file(exercise, text.ok_or(ApiError::NotFound("attempt"))?);
     Ok(([(header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""))], content))
 }
 
 pub(super) async fn download_all(State(app): State<App>, learner: Learner) -> Result<impl IntoResponse, ApiError> {
-    let control = app.homework.control().await.map_err(ApiError::lab)?;
-    let answers = control.final_answers(&learner.0).await.map_err(ApiError::lab)?;
+    let control = app.homework.control().await?;
+    let answers = control.final_answers(&learner.0).await?;
     if answers.is_empty() {
         return Err(ApiError::NotFound("attempt"));
     }

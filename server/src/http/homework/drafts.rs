@@ -20,8 +20,8 @@ pub(super) async fn show(
     learner: Learner,
 ) -> Result<Json<DraftState>, ApiError> {
     let exercise = find_exercise(&name)?;
-    let control = app.homework.control().await.map_err(ApiError::lab)?;
-    Ok(Json(state(&control, &learner, exercise).await.map_err(ApiError::lab)?))
+    let control = app.homework.control().await?;
+    Ok(Json(state(&control, &learner, exercise).await?))
 }
 
 pub(super) async fn save(
@@ -32,7 +32,7 @@ pub(super) async fn save(
 ) -> Result<Json<SavedDraft>, ApiError> {
     let exercise = find_exercise(&name)?;
     let form = form::read(&body, exercise).map_err(ApiError::Bad)?;
-    let draft = store(&app, &learner, exercise, &form).await.map_err(ApiError::lab)?;
+    let draft = store(&app, &learner, exercise, &form).await?;
     Ok(Json(SavedDraft { revision: draft.revision, saved_ms: draft.saved_at.timestamp_millis() }))
 }
 

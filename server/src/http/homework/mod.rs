@@ -38,7 +38,7 @@ use app::run::test_case;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use course::homework::{Exercise, Graded, exercise, named_cases};
@@ -46,10 +46,9 @@ use engine::error::LabError;
 use serde::Deserialize;
 
 use self::scripts::ScriptAnswers;
-use self::submissions::SubmitError;
 use super::App;
 use super::learner::Learner;
-use super::pages::{problem, show};
+use super::pages::{PageResult, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::control::homework::{ExerciseSummary as Row, Submission};
@@ -88,30 +87,19 @@ pub fn router() -> Router<App> {
         .merge(drafts)
 }
 
-impl From<SubmitError> for ApiError {
-    fn from(error: SubmitError) -> Self {
-        ApiError::Conflict(error.to_string())
-    }
-}
-
 fn find_exercise(name: &str) -> Result<&'static Exercise, ApiError> {
     // Fail if an exercise description cannot be parsed, rather than render an incomplete page.
     ExerciseText::all().map_err(|problems| ApiError::lab(problems.join("; ")))?;
     exercise(name).ok_or(ApiError::NotFound("exercise"))
 }
 
-async fn list(State(app): State<App>, learner: Learner) -> Response {
-    match homework_progress(&app, &learner).await {
-        Ok(homework_progress) => show(Page::Homework(HomeworkPage::List(homework_progress))),
-        Err(error) => problem(ApiError::lab(error)),
-    }
+async fn list(State(app): State<App>, learner: Learner) -> PageResult {
+    Ok(show(Page::Homework(HomeworkPage::List(homework_progress(&app, &learner).await?))))
 }
 
-async fn summary_page(State(app): State<App>, learner: Learner) -> Response {
-    match tokio::try_join!(homework_progress(&app, &learner), passed_answers(&app, &learner)) {
-        Ok((progress, answers)) => show(Page::Homework(HomeworkPage::Ending(HomeworkSummary { progress, answers }))),
-        Err(error) => problem(ApiError::lab(error)),
-    }
+async fn summary_page(State(app): State<App>, learner: Learner) -> PageResult {
+    let (progress, answers) = tokio::try_join!(homework_progress(&app, &learner), passed_answers(&app, &learner))?;
+    Ok(show(Page::Homework(HomeworkPage::Ending(HomeworkSummary { progress, answers }))))
 }
 
 #[derive(Deserialize)]
@@ -126,20 +114,13 @@ async fn page(
     Path(name): Path<String>,
     Query(params): Query<Params>,
     learner: Learner,
-) -> Response {
-    let page = async {
-        let exercise = find_exercise(&name)?;
-        let page = load(&app, &learner, exercise).await.map_err(ApiError::lab)?;
-        with_earlier_answer(&app, &learner, page, params).await
-    };
-    match page.await {
-        Ok(page) => {
-            let page = Page::Homework(HomeworkPage::Exercise(Box::new(with_steps(&app, page).await)));
-            // Without `no-store`, the browser's Back button shows a cached page with an outdated draft.
-            ([(header::CACHE_CONTROL, "no-store")], show(page)).into_response()
-        }
-        Err(error) => problem(error),
-    }
+) -> PageResult {
+    let page = load(&app, &learner, find_exercise(&name)?).await?;
+    let page = with_earlier_answer(&app, &learner, page, params).await?;
+    let page = Page::Homework(HomeworkPage::Exercise(Box::new(with_steps(&app, page).await)));
+
+    // Without `no-store`, the browser's Back button shows a cached page with an outdated draft.
+    Ok(([(header::CACHE_CONTROL, "no-store")], show(page)).into_response())
 }
 
 /// Shows the text that the address names in place of the draft, if it names one.
@@ -149,7 +130,7 @@ async fn with_earlier_answer(
     page: ExercisePage,
     params: Params,
 ) -> Result<ExercisePage, ApiError> {
-    let control = app.homework.control().await.map_err(ApiError::lab)?;
+    let control = app.homework.control().await?;
     let (name, text, shown) = if let Some(number) = params.attempt {
         let attempt = page.attempts.iter().find(|attempt| attempt.number == number);
         let attempt = attempt.ok_or(ApiError::NotFound("attempt"))?;
@@ -159,11 +140,11 @@ async fn with_earlier_answer(
             Some(attempt.clone()),
         )
     } else if let Some(id) = params.replaced {
-        let all = control.replaced_drafts(&learner.0, page.exercise.slug).await.map_err(ApiError::lab)?;
+        let all = control.replaced_drafts(&learner.0, page.exercise.slug).await?;
         let replaced = all.into_iter().find(|replaced| replaced.id == id).ok_or(ApiError::NotFound("draft"))?;
         ("a replaced draft".to_owned(), replaced.text, None)
     } else if params.text.as_deref() == Some("starter") {
-        let answers = ScriptAnswers::load(&control, &learner.0, page.exercise).await.map_err(ApiError::lab)?;
+        let answers = ScriptAnswers::load(&control, &learner.0, page.exercise).await?;
         ("the starter code".to_owned(), answers.starter(&page.draft.answer.text), None)
     } else {
         return Ok(page);
@@ -174,19 +155,16 @@ async fn with_earlier_answer(
 }
 
 /// Handles the homework form: saves the draft or grades the submission.
-async fn submit_form(State(app): State<App>, Path(name): Path<String>, learner: Learner, body: Bytes) -> Response {
-    let result = async {
-        let exercise = find_exercise(&name)?;
-        let form = form::read(&body, exercise).map_err(ApiError::Bad)?;
-        drafts::store(&app, &learner, exercise, &form).await.map_err(ApiError::lab)?;
-        if !form.grade {
-            return Ok(Redirect::to(&format!("/homework/{name}")).into_response());
-        }
-        let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text)?;
-        grading.await.map_err(ApiError::lab)??;
-        Ok::<_, ApiError>(Redirect::to(&format!("/homework/{name}#h-result")).into_response())
-    };
-    result.await.unwrap_or_else(problem)
+async fn submit_form(State(app): State<App>, Path(name): Path<String>, learner: Learner, body: Bytes) -> PageResult {
+    let exercise = find_exercise(&name)?;
+    let form = form::read(&body, exercise).map_err(ApiError::Bad)?;
+    drafts::store(&app, &learner, exercise, &form).await?;
+    if !form.grade {
+        return Ok(Redirect::to(&format!("/homework/{name}")).into_response());
+    }
+    let grading = app.homework.submit(app.archive.clone(), &learner.0, exercise, form.text)?;
+    grading.await.map_err(ApiError::lab)??;
+    Ok(Redirect::to(&format!("/homework/{name}#h-result")).into_response())
 }
 
 async fn start_grading(
@@ -212,7 +190,7 @@ async fn play_case(
         .into_iter()
         .find(|known| known.name == case)
         .ok_or(ApiError::NotFound("test case"))?;
-    let played = grader::play_case(app.homework.lab(), exercise, &text, case).await.map_err(ApiError::lab)?;
+    let played = grader::play_case(&app.lab, exercise, &text, case).await?;
     let log = played.map_err(|mistake| ApiError::Bad(mistake.message))?;
     Ok(Json(test_case::steps(log.iter()).unwrap_or_default()))
 }
@@ -230,7 +208,7 @@ async fn results(
     Path(name): Path<String>,
     learner: Learner,
 ) -> Result<Json<ExerciseResults>, ApiError> {
-    let page = load(&app, &learner, find_exercise(&name)?).await.map_err(ApiError::lab)?;
+    let page = load(&app, &learner, find_exercise(&name)?).await?;
     Ok(Json(with_steps(&app, page).await.results()))
 }
 

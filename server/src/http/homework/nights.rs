@@ -1,24 +1,22 @@
 //! Leads from one night of `your-lock` to the next. A run does not know its submission, so that is looked up here.
 
 use axum::extract::{Path, State};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use course::homework::your_lock::EXERCISE;
 use domain::grading::{Night, NightResult};
 
-use super::{ApiError, App, Learner, load, problem};
+use super::{App, Learner, load};
+use crate::http::pages::PageResult;
 
 /// Goes to the exercise instead if the next night has not ended yet, or if the run is somebody else's.
-pub(super) async fn next(State(app): State<App>, Path(run): Path<String>, learner: Learner) -> Response {
-    let page = match load(&app, &learner, &EXERCISE).await {
-        Ok(page) => page,
-        Err(error) => return problem(ApiError::lab(error)),
-    };
+pub(super) async fn next(State(app): State<App>, Path(run): Path<String>, learner: Learner) -> PageResult {
+    let page = load(&app, &learner, &EXERCISE).await?;
     let nights_in_progress = page.grading.iter().map(|grading| grading.nights.as_slice());
     let mut nights_per_submission =
         nights_in_progress.chain(page.attempts.iter().map(|attempt| attempt.graded.nights()));
     match nights_per_submission.find_map(|nights| run_after(nights, &run)) {
-        Some(next) => Redirect::to(&format!("/runs/{next}?play=1")).into_response(),
-        None => Redirect::to("/homework/your-lock#h-result").into_response(),
+        Some(next) => Ok(Redirect::to(&format!("/runs/{next}?play=1")).into_response()),
+        None => Ok(Redirect::to("/homework/your-lock#h-result").into_response()),
     }
 }
 

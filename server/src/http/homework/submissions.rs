@@ -18,6 +18,7 @@ use tokio_util::task::TaskTracker;
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::submission::store_submission;
+use crate::http::problem::ApiError;
 
 pub struct Submissions {
     lab: Arc<Lab>,
@@ -25,12 +26,6 @@ pub struct Submissions {
     grading: Mutex<BTreeMap<String, (&'static Exercise, GradingProgress)>>,
     tasks: TaskTracker,
     shutdown: CancellationToken,
-}
-
-#[derive(Debug, thiserror::Error)]
-pub enum SubmitError {
-    #[error("Your submission to \u{201c}{0}\u{201d} is still being graded. Wait for its result. Your draft is kept.")]
-    AlreadyGrading(&'static str),
 }
 
 /// Removes a learner's entry from [`Submissions::grading`] when dropped.
@@ -57,10 +52,6 @@ impl Submissions {
         self.tasks.wait().await;
     }
 
-    pub fn lab(&self) -> &Lab {
-        &self.lab
-    }
-
     pub async fn control(&self) -> Result<Arc<Control>, LabError> {
         Control::of(&self.lab).await
     }
@@ -79,10 +70,15 @@ impl Submissions {
         learner: &str,
         exercise: &'static Exercise,
         text: String,
-    ) -> Result<JoinHandle<Result<(), RunArchiveError>>, SubmitError> {
+    ) -> Result<JoinHandle<Result<(), RunArchiveError>>, ApiError> {
         let progress = GradingProgress::of_learner(learner, save_run(archive.clone(), learner.to_owned()));
         match self.grading.lock().entry(learner.to_owned()) {
-            Entry::Occupied(other) => return Err(SubmitError::AlreadyGrading(other.get().0.title)),
+            Entry::Occupied(other) => {
+                return Err(ApiError::Conflict(format!(
+                    "Your submission to \u{201c}{}\u{201d} is still being graded. Wait for its result. Your draft is kept.",
+                    other.get().0.title
+                )));
+            }
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
         }
         let guard = GradingGuard { submissions: self.clone(), learner: learner.to_owned() };
