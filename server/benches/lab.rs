@@ -26,6 +26,8 @@ mod homework;
 mod libraries;
 #[path = "lab/link.rs"]
 mod link;
+#[path = "lab/link_cost.rs"]
+mod link_cost;
 #[path = "lab/lock_times.rs"]
 mod lock_times;
 #[path = "lab/long_log.rs"]

@@ -2,17 +2,17 @@
 
 use domain::ids::Endpoint;
 use engine::arena::Arena;
-use engine::link::cost;
 
 use crate::Failure;
 use crate::figures::microseconds;
+use crate::link_cost;
 use crate::table::Measurement;
 
 const ROUNDS: usize = 2_000;
 
 pub async fn measure(arena: &Arena) -> Result<Measurement, Failure> {
     let postgres = arena.upstream(Endpoint::Postgres).ok_or("the arena has no Postgres")?;
-    let cost = cost::measure(postgres, &arena.postgres_login(), ROUNDS).await?;
+    let cost = link_cost::measure(postgres, &arena.postgres_login(), ROUNDS).await?;
     Ok(Measurement {
         what: "what a link adds to a statement".to_owned(),
         measured: microseconds(cost.added()),

@@ -12,13 +12,11 @@
 //! | `error_reply` | makes the store answer a stopped request with an error |
 //! | `pump`, `socket` | reads and writes the sockets |
 //! | `thread` | the thread that all links run on |
-//! | [`cost`] | measures the latency that a link adds |
 //!
 //! Control calls such as [`Links::cut`] do not wait for the link thread. They update the fault rules under the same
 //! lock that the forwarding loop takes. So a fault is active when the call returns, even if the thread is busy.
 
 mod checkpoint;
-pub mod cost;
 mod decoder;
 mod delay;
 mod error_reply;

@@ -5,12 +5,13 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use domain::ids::Endpoint;
+use engine::link::{Links, Upstream};
+use engine::protocol::control::PostgresLogin;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions, PgConnection};
 use tokio::sync::mpsc;
 
-use super::{LinkError, Links, Upstream};
-use crate::protocol::control::PostgresLogin;
+use crate::Failure;
 
 /// Median round-trip times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,16 +27,8 @@ impl RoundTripTimes {
     }
 }
 
-#[derive(Debug, thiserror::Error)]
-pub enum CostError {
-    #[error(transparent)]
-    Link(#[from] LinkError),
-    #[error("Postgres: {0}")]
-    Store(#[from] sqlx::Error),
-}
-
 /// Times the prepared statement `select 1` over a direct connection and through a link, `rounds` times each.
-pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<RoundTripTimes, CostError> {
+pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<RoundTripTimes, Failure> {
     let (sender, forwarded_messages) = mpsc::unbounded_channel();
     // Every endpoint needs an address, but only the Postgres link is used. So point them all at Postgres.
     let links = Links::start(|_| postgres.clone(), sender)?;
@@ -45,12 +38,13 @@ pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -
         .database(&login.database)
         .password(login.password.as_deref().unwrap_or_default())
         .ssl_mode(PgSslMode::Disable);
-    let mut bare = with_direct_address(options.clone(), &postgres)?.connect().await?;
-    let mut linked = options.host("127.0.0.1").port(port).connect().await?;
+    let failed = |error: sqlx::Error| format!("Postgres: {error}");
+    let mut bare = with_direct_address(options.clone(), &postgres).map_err(failed)?.connect().await.map_err(failed)?;
+    let mut linked = options.host("127.0.0.1").port(port).connect().await.map_err(failed)?;
     let (mut direct_times, mut linked_times) = (Vec::with_capacity(rounds), Vec::with_capacity(rounds));
     for _ in 0..rounds {
-        direct_times.push(round_trip(&mut bare).await?);
-        linked_times.push(round_trip(&mut linked).await?);
+        direct_times.push(round_trip(&mut bare).await.map_err(failed)?);
+        linked_times.push(round_trip(&mut linked).await.map_err(failed)?);
     }
     drop(forwarded_messages);
     Ok(RoundTripTimes { bare: median(direct_times), linked: median(linked_times) })
