@@ -60,10 +60,11 @@ use engine::disk;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::sleep::{SLEPT_MESSAGE, repeat_until_awake};
+use engine::stores::programs::{InstalledProgram, find_redis};
 pub use graded::commented;
 pub use progress::{GradingProgress, SaveRun};
 pub use replay::{play_case, run_scenario};
-use sandbox::{postgres, redis};
+use sandbox::postgres;
 use tokio::sync::OnceCell;
 
 /// The grader's shared state: the submission queues, the Postgres and Redis binaries, and the Postgres template cluster.
@@ -73,7 +74,7 @@ pub struct GraderState {
     passed_scripts: passed_scripts::PassedScripts,
     last_choices: last_choices::LastChoices,
     postgres: OnceCell<postgres::SandboxFactory>,
-    redis: OnceCell<redis::SandboxFactory>,
+    redis: OnceCell<InstalledProgram>,
 }
 
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
@@ -184,8 +185,8 @@ impl GraderState {
         self.postgres.get_or_try_init(|| postgres::SandboxFactory::open(lab)).await
     }
 
-    async fn redis(&self) -> Result<&redis::SandboxFactory, LabError> {
-        self.redis.get_or_try_init(|| async { redis::SandboxFactory::open() }).await
+    async fn redis(&self) -> Result<&InstalledProgram, LabError> {
+        self.redis.get_or_try_init(|| async { Ok(find_redis()?) }).await
     }
 }
 

@@ -6,19 +6,20 @@ use course::homework::{Graded, Mistake, lua_error};
 use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
+use engine::stores::programs::InstalledProgram;
 
 use super::case_error::CaseError;
 use super::case_log::CaseLog;
 use super::graded::{Stopwatch, grade_outcome, with_grading_timeout};
 use super::play_cases::{CaseOutcome, CasePlayer, play_all, play_until_on_time};
 use super::play_lua::{SubmittedScripts, play};
-use super::sandbox::redis::{RedisSandbox, SandboxFactory};
+use super::sandbox::redis::RedisSandbox;
 use super::{GraderState, GradingProgress};
 
 /// Runs the learner's scripts through all test cases.
 pub(super) async fn grade(
     lab: &Lab,
-    factory: &SandboxFactory,
+    redis: &InstalledProgram,
     lua_exercise: &LuaExercise,
     submission: &str,
     progress: &GradingProgress,
@@ -28,7 +29,7 @@ pub(super) async fn grade(
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
     let stopwatch = Stopwatch::default();
-    let mut sandbox = RedisSandbox::open(lab, factory).await?;
+    let mut sandbox = RedisSandbox::open(lab, redis).await?;
     let mut player = LuaPlayer { sandbox: &mut sandbox, lua_exercise, submission, stopwatch: &stopwatch };
     let graded = with_grading_timeout(&stopwatch, play_all(&mut player, test_cases, progress)).await;
     sandbox.close().await;
@@ -41,19 +42,19 @@ pub(super) async fn grade(
             Ok(Graded::Failed(failure))
         }
         Ok(graded) => Ok(graded),
-        Err(test_case) => blame_for_crash(lab, factory, lua_exercise, submission, &test_case).await,
+        Err(test_case) => blame_for_crash(lab, redis, lua_exercise, submission, &test_case).await,
     }
 }
 
 /// Grades the learner's scripts on one test case. Also returns the event log if they pass.
 pub(super) async fn grade_test_case(
     lab: &Lab,
-    factory: &SandboxFactory,
+    redis: &InstalledProgram,
     lua_exercise: &LuaExercise,
     submission: &str,
     test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
-    let mut sandbox = RedisSandbox::open(lab, factory).await?;
+    let mut sandbox = RedisSandbox::open(lab, redis).await?;
     let mut player = LuaPlayer { sandbox: &mut sandbox, lua_exercise, submission, stopwatch: &Stopwatch::default() };
     let (outcome, case_log) = play_until_on_time(&mut player, &test_case).await;
     sandbox.close().await;
@@ -62,7 +63,7 @@ pub(super) async fn grade_test_case(
     }
     Ok(match grade_outcome(outcome, test_case, case_log) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
-        Err(test_case) => (blame_for_crash(lab, factory, lua_exercise, submission, &test_case).await?, Vec::new()),
+        Err(test_case) => (blame_for_crash(lab, redis, lua_exercise, submission, &test_case).await?, Vec::new()),
     })
 }
 
@@ -109,13 +110,13 @@ async fn play_once(
 /// reference solution does not.
 async fn blame_for_crash(
     lab: &Lab,
-    factory: &SandboxFactory,
+    redis: &InstalledProgram,
     lua_exercise: &LuaExercise,
     submission: &str,
     test_case: &TestCase,
 ) -> Result<Graded, LabError> {
     let play_in_new_sandbox = async |submission| {
-        let mut sandbox = RedisSandbox::open(lab, factory).await?;
+        let mut sandbox = RedisSandbox::open(lab, redis).await?;
         let (outcome, _) = play_once(&mut sandbox, lua_exercise, submission, test_case, &Stopwatch::default()).await;
         sandbox.close().await;
         Ok::<_, LabError>(outcome)

@@ -11,10 +11,11 @@ use domain::grading::{Night, NightResult};
 use domain::strategy::your_lock::Script;
 use engine::error::LabError;
 use engine::lab::Lab;
+use engine::stores::programs::InstalledProgram;
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 
-use super::sandbox::redis::{RedisSandbox, SandboxFactory};
+use super::sandbox::redis::RedisSandbox;
 use super::{GraderState, GradingProgress, lua, night, play_lua};
 
 /// The number of nights of one submission that run at the same time.
@@ -22,7 +23,7 @@ const CONCURRENT_NIGHTS: usize = 2;
 
 pub(super) async fn grade(
     lab: &Lab,
-    factory: &SandboxFactory,
+    redis: &InstalledProgram,
     text: &str,
     progress: &GradingProgress,
 ) -> Result<Graded, LabError> {
@@ -30,7 +31,7 @@ pub(super) async fn grade(
         Ok(lock) => lock,
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
-    let sandbox = RedisSandbox::open(lab, factory).await?;
+    let sandbox = RedisSandbox::open(lab, redis).await?;
     let mistake = find_compile_error(&sandbox, &lock).await;
     sandbox.close().await;
     if let Some(mistake) = mistake? {
@@ -51,7 +52,7 @@ pub(super) async fn grade(
     for script in untested_scripts {
         let title = format!("the test cases of {}", script.name());
         let hidden_progress = GradingProgress::default();
-        let grading = lua::grade(lab, factory, exercise_of(script), lock.scripts.text(script), &hidden_progress);
+        let grading = lua::grade(lab, redis, exercise_of(script), lock.scripts.text(script), &hidden_progress);
         let failure = match progress.track(script.name(), &title, Box::pin(grading)).await? {
             Graded::Passed { case_count, .. } => {
                 passed_case_count += case_count;

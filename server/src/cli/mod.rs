@@ -118,7 +118,7 @@ pub fn main(version: &'static str) -> ExitCode {
     }
     match cli.command {
         Command::Serve(args) => serve::main(args),
-        Command::Run(args) => run::main(args, grader::run_scenario),
+        Command::Run(args) => run::main(args),
         Command::Schedule(command) => schedule::main(command),
         Command::Format => {
             output::line(scenario::FORMAT.trim());

@@ -16,8 +16,9 @@ use domain::setup::StrategyName;
 use domain::strategy;
 use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
-use engine::run::runner::{Finished, RunOutcome, RunScenario};
+use engine::run::runner::{Finished, RunOutcome};
 use engine::{output, text};
+use grader::run_scenario;
 use scenario::{FileProblem, MAX_BYTES, Scenario};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -54,12 +55,12 @@ pub struct Args {
     lab: LabConfig,
 }
 
-pub fn main(args: Args, run_scenario: RunScenario) -> ExitCode {
+pub fn main(args: Args) -> ExitCode {
     let input =
         args.locks.programs().map_err(|error| vec![error]).and_then(|programs| Ok((programs, plan_runs(&args)?)));
     command::run(input, args.lab.clone(), async |(programs, planned), lab, cancel| {
         match super::lock::load_or_close(&lab, &programs, &cancel).await {
-            Ok(()) => run_all(args, planned, lab, cancel, run_scenario).await,
+            Ok(()) => run_all(args, planned, lab, cancel).await,
             Err(status) => status,
         }
     })
@@ -145,13 +146,7 @@ fn combinations(file: &str, scenario: Scenario, strategies: &[StrategyName], gua
     runs
 }
 
-async fn run_all(
-    args: Args,
-    runs: Vec<PlannedRun>,
-    lab: Arc<Lab>,
-    cancel: CancellationToken,
-    run_scenario: RunScenario,
-) -> u8 {
+async fn run_all(args: Args, runs: Vec<PlannedRun>, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     let jobs = args.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, NonZeroUsize::get);
     let planned = runs.len();
     let mut results = RunCollector {

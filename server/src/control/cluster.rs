@@ -5,14 +5,15 @@ use std::fs::File;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::data_dir::{DataDir, kill_left_over, try_lock};
+use engine::data_dir::{kill_left_over, try_lock};
 use engine::error::LabError;
+use engine::lab::Lab;
 use engine::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
 use engine::stores::private_folder;
 use engine::stores::programs::PostgresPrograms;
 use engine::stores::sockets::{self, Sockets};
+use engine::warden::Process;
 use engine::warden::limits::ResourceLimits;
-use engine::warden::{Process, User, Warden};
 use parking_lot::Mutex;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
@@ -45,13 +46,6 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The SQLSTATE of a login with a wrong password.
 const INVALID_PASSWORD: &str = "28P01";
-
-/// What is needed to start the lab's own Postgres, which stores learners and finished runs.
-pub(crate) struct PrivatePostgresConfig<'a> {
-    pub(crate) warden: &'a Warden,
-    pub(crate) user: Option<&'a User>,
-    pub(crate) data_dir: &'a DataDir,
-}
 
 /// The delay before a crashed Postgres is restarted. It doubles with each failed restart, up to `MAX_RESTART_DELAY`.
 const RESTART_DELAY: Duration = Duration::from_millis(200);
@@ -109,11 +103,11 @@ impl Supervisor {
 }
 
 impl PrivatePostgres {
-    pub(super) async fn start(config: PrivatePostgresConfig<'_>) -> Result<PrivatePostgres, LabError> {
-        let folder = config.data_dir.control();
-        config.data_dir.make(&folder)?;
+    pub(super) async fn start(lab: &Lab) -> Result<PrivatePostgres, LabError> {
+        let folder = lab.data_dir().control();
+        lab.data_dir().make(&folder)?;
         let lock = try_lock(&folder)?.ok_or_else(|| LabError::ControlBusy { path: folder.clone() })?;
-        let files = ClusterFolder::of(config.data_dir);
+        let files = ClusterFolder::of(lab.data_dir());
         let version = files.version()?;
         let postgres = version.map_or_else(PostgresPrograms::find, PostgresPrograms::find_major)?;
         // Postgres processes of a crashed lab may still use the cluster. No file lists them, so find them by their
@@ -122,9 +116,9 @@ impl PrivatePostgres {
         sockets::remove_left_over(&files.root);
         if version.is_none() {
             files.move_aside()?;
-            private_folder(&files.root, config.user)?;
+            private_folder(&files.root, lab.store_user())?;
         }
-        let user = files.user(config.user)?;
+        let user = files.user(lab.store_user())?;
         let sockets = Sockets::for_folder(&files.root, user.as_ref())?;
         let mut cluster = Cluster {
             data: files.data(),
@@ -133,7 +127,7 @@ impl PrivatePostgres {
             password: files.password().unwrap_or_else(new_password),
         };
         let limits = ResourceLimits::default();
-        let launcher = PostgresLauncher { warden: config.warden.clone(), postgres, user, limits };
+        let launcher = PostgresLauncher { warden: lab.warden().clone(), postgres, user, limits };
         cluster.remove_stale_lock_files()?;
         if version.is_none() {
             cluster.init(&launcher, POSTGRES_SETTINGS, LAB_LOGINS).await?;

@@ -57,7 +57,7 @@ use sqlx::{Connection, PgPool};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-use cluster::{PrivatePostgres, PrivatePostgresConfig};
+use cluster::PrivatePostgres;
 use cluster_folder::ClusterFolder;
 use place::Place;
 
@@ -83,14 +83,7 @@ impl Control {
         let start = async || {
             let control = Arc::new(match Place::choose(lab.config()).await? {
                 Place::Database { variable, url } => Control::in_database(variable, url).await?,
-                place @ Place::Private { .. } => {
-                    let config = PrivatePostgresConfig {
-                        warden: lab.warden(),
-                        user: lab.store_user(),
-                        data_dir: lab.data_dir(),
-                    };
-                    Control::start_private(config, place).await?
-                }
+                place @ Place::Private { .. } => Control::start_private(lab, place).await?,
             });
             if let Err(error) = Box::pin(crate::upgrade::database(&control)).await {
                 control.close().await;
@@ -143,8 +136,8 @@ impl Control {
     }
 
     /// Start a private Postgres in the data folder.
-    async fn start_private(config: PrivatePostgresConfig<'_>, place: Place) -> Result<Control, LabError> {
-        let private = PrivatePostgres::start(config).await?;
+    async fn start_private(lab: &Lab, place: Place) -> Result<Control, LabError> {
+        let private = PrivatePostgres::start(lab).await?;
         match open_pool_and_migrate(private.options()).await {
             Ok(pool) => Ok(Control { pool, private_postgres: Some(private), place }),
             Err(error) => {

@@ -186,17 +186,13 @@ async fn page_data(
 enum MatrixCommand {
     /// Stores a guess. If it is an outcome, the cell runs at once.
     Guess(CellName, Guess),
-    Run(RunTarget),
-    Cancel,
-}
-
-/// Selects what to run: cells of the failure matrix, or a strategy comparison (race).
-enum RunTarget {
-    Cell(CellName),
-    Row(String),
-    Column(String),
-    All,
+    RunCell(CellName),
+    RunRow(String),
+    RunColumn(String),
+    RunAll,
+    /// Compares the strategies.
     Race(String),
+    Cancel,
 }
 
 /// Handles a plain form post from the matrix page, sent before hydration or without JavaScript.
@@ -231,11 +227,11 @@ fn parse_command(fields: &[(String, String)]) -> Result<MatrixCommand, ApiError>
             let (name, word) = value.rsplit_once('/').ok_or_else(unknown)?;
             MatrixCommand::Guess(parse_cell(name)?, Guess::named(word).ok_or_else(unknown)?)
         }
-        "run" => MatrixCommand::Run(RunTarget::Cell(parse_cell(value)?)),
-        "run-row" => MatrixCommand::Run(RunTarget::Row(value.clone())),
-        "run-column" => MatrixCommand::Run(RunTarget::Column(value.clone())),
-        "run-all" => MatrixCommand::Run(RunTarget::All),
-        "race" => MatrixCommand::Run(RunTarget::Race(value.clone())),
+        "run" => MatrixCommand::RunCell(parse_cell(value)?),
+        "run-row" => MatrixCommand::RunRow(value.clone()),
+        "run-column" => MatrixCommand::RunColumn(value.clone()),
+        "run-all" => MatrixCommand::RunAll,
+        "race" => MatrixCommand::Race(value.clone()),
         "cancel" => MatrixCommand::Cancel,
         _ => return Err(unknown()),
     })
@@ -251,14 +247,14 @@ async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: Mat
             guess.outcome().map(|_| job).into_iter().collect()
         }
         MatrixCommand::Cancel => return Ok(app.matrix_queue.cancel(learner)),
-        MatrixCommand::Run(RunTarget::Cell(cell)) => vec![board.job(&cell, query)?],
-        MatrixCommand::Run(RunTarget::Row(fault)) => {
+        MatrixCommand::RunCell(cell) => vec![board.job(&cell, query)?],
+        MatrixCommand::RunRow(fault) => {
             let fault = MatrixBoard::fault(&fault)?.name;
             board
                 .unmeasured(learner, &MatrixQuery { rows: Subset::All, ..query.clone() }, |cell| cell.fault == fault)
                 .await?
         }
-        MatrixCommand::Run(RunTarget::Column(name)) => {
+        MatrixCommand::RunColumn(name) => {
             check_strategy(&name)?;
             board
                 .unmeasured(learner, &MatrixQuery { columns: Subset::All, ..query.clone() }, |cell| {
@@ -266,8 +262,8 @@ async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: Mat
                 })
                 .await?
         }
-        MatrixCommand::Run(RunTarget::All) => board.unmeasured(learner, query, |_| true).await?,
-        MatrixCommand::Run(RunTarget::Race(script)) => board.race_jobs(learner, &script, query).await?,
+        MatrixCommand::RunAll => board.unmeasured(learner, query, |_| true).await?,
+        MatrixCommand::Race(script) => board.race_jobs(learner, &script, query).await?,
     };
     Ok(app.matrix_queue.start(learner, jobs)?)
 }
@@ -325,19 +321,18 @@ async fn run(
     learner: Learner,
     Json(body): Json<RunBody>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let target = match (body.cell, body.row, body.column, body.all, body.race) {
-        (Some(name), None, None, false, None) => RunTarget::Cell(parse_cell(&name)?),
-        (None, Some(row), None, false, None) => RunTarget::Row(row),
-        (None, None, Some(column), false, None) => RunTarget::Column(column),
-        (None, None, None, true, None) => RunTarget::All,
-        (None, None, None, false, Some(race)) => RunTarget::Race(race),
+    let command = match (body.cell, body.row, body.column, body.all, body.race) {
+        (Some(name), None, None, false, None) => MatrixCommand::RunCell(parse_cell(&name)?),
+        (None, Some(row), None, false, None) => MatrixCommand::RunRow(row),
+        (None, None, Some(column), false, None) => MatrixCommand::RunColumn(column),
+        (None, None, None, true, None) => MatrixCommand::RunAll,
+        (None, None, None, false, Some(race)) => MatrixCommand::Race(race),
         _ => {
             let text = "Give exactly one of `cell`, `row`, `column`, `race`, or `all: true`.";
             return Err(ApiError::Bad(text.to_owned()));
         }
     };
-    let started =
-        execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, MatrixCommand::Run(target)).await?;
+    let started = execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, command).await?;
     Ok((StatusCode::ACCEPTED, Json(json!({ "started": started }))))
 }
 

@@ -23,6 +23,7 @@ pub fn router() -> Router<App> {
     rate_limited(routes, RATE_LIMIT_BURST, RATE_LIMIT_INTERVAL_MS)
 }
 
+/// Works in a task of its own, so that a move is completed even if the client disconnects.
 async fn command(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -30,7 +31,9 @@ async fn command(
     learner: Learner,
     Json(command): Json<PuzzleCommand>,
 ) -> Result<Json<PuzzleState>, ApiError> {
-    play(&app, &learner, &id, command, known).await.map(Json)
+    let puzzle = course::lesson::puzzle::find(&id).ok_or(ApiError::NotFound("puzzle"))?;
+    let playing = tokio::spawn(async move { app.tutor.play_puzzle(&learner.0, puzzle, command, &known).await });
+    Ok(Json(playing.await.map_err(ApiError::lab)??))
 }
 
 /// Plays a solution, and leads to its run.
@@ -38,19 +41,4 @@ async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learn
     let puzzle = course::lesson::puzzle::find(&id).ok_or(ApiError::NotFound("puzzle"))?;
     let run = app.tutor.play_solution(&learner.0, puzzle).await?;
     Ok(Redirect::to(&format!("/runs/{run}")).into_response())
-}
-
-/// Works in a task of its own, so that a move is completed even if the client disconnects.
-async fn play(
-    app: &App,
-    learner: &Learner,
-    id: &str,
-    command: PuzzleCommand,
-    known: KnownEvents,
-) -> Result<PuzzleState, ApiError> {
-    let puzzle = course::lesson::puzzle::find(id).ok_or(ApiError::NotFound("puzzle"))?;
-    let tutor = app.tutor.clone();
-    let learner = learner.0.clone();
-    let playing = tokio::spawn(async move { tutor.play_puzzle(&learner, puzzle, command, &known).await });
-    Ok(playing.await.map_err(ApiError::lab)??)
 }

@@ -55,9 +55,7 @@ struct PendingJob {
     cancel: CancellationToken,
 }
 
-pub struct MatrixQueue(Arc<MatrixQueueInner>);
-
-struct MatrixQueueInner {
+pub struct MatrixQueue {
     lab: Arc<Lab>,
     archive: RunArchive,
     fair_queue: FairQueue,
@@ -71,28 +69,23 @@ struct MatrixQueueInner {
 impl MatrixQueue {
     pub fn new(lab: Arc<Lab>, archive: RunArchive) -> MatrixQueue {
         let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        MatrixQueue::with_jobs(lab, archive, cores * JOBS_PER_CORE)
-    }
-
-    pub fn with_jobs(lab: Arc<Lab>, archive: RunArchive, jobs: usize) -> MatrixQueue {
-        MatrixQueue(Arc::new(MatrixQueueInner {
+        MatrixQueue {
             lab,
             archive,
-            fair_queue: FairQueue::new(jobs),
+            fair_queue: FairQueue::new(cores * JOBS_PER_CORE),
             pending: Mutex::default(),
             change_counter: watch::Sender::new(0),
             closing: CancellationToken::new(),
             tasks: TaskTracker::new(),
-        }))
+        }
     }
 
     /// Add jobs for a learner, except those that are already waiting or running. Returns how many were added.
-    pub fn start(&self, learner: &str, jobs: Vec<MatrixJob>) -> Result<usize, StartError> {
-        let inner = &self.0;
-        if inner.closing.is_cancelled() {
+    pub fn start(self: &Arc<Self>, learner: &str, jobs: Vec<MatrixJob>) -> Result<usize, StartError> {
+        if self.closing.is_cancelled() {
             return Err(StartError::Closed);
         }
-        let mut pending = inner.pending.lock();
+        let mut pending = self.pending.lock();
         let keyed = jobs.into_iter().map(|job| (JobKey { learner: learner.to_owned(), cell: job.key() }, job));
         let mut new_jobs: Vec<(JobKey, MatrixJob)> = keyed.filter(|(key, _)| !pending.contains_key(key)).collect();
         if pending.keys().filter(|key| key.learner == learner).count() + new_jobs.len() > MAX_JOBS_PER_LEARNER {
@@ -102,51 +95,49 @@ impl MatrixQueue {
         new_jobs.sort_by_key(|(_, job)| job.script.is_heavy());
         let count = new_jobs.len();
         for (key, job) in new_jobs {
-            let cancel = inner.closing.child_token();
+            let cancel = self.closing.child_token();
             let permits = if job.script.is_heavy() { Permits::All } else { Permits::One };
-            let ticket = Arc::new(inner.fair_queue.join(learner, permits));
+            let ticket = Arc::new(self.fair_queue.join(learner, permits));
             let entry = PendingJob { pending_run: PendingRun::Waits, ticket: ticket.clone(), cancel: cancel.clone() };
             pending.insert(key.clone(), entry);
-            inner.tasks.spawn(inner.clone().run_job(key, job, ticket, cancel));
+            self.tasks.spawn(self.clone().run_job(key, job, ticket, cancel));
         }
         drop(pending);
-        inner.notify_change();
+        self.notify_change();
         Ok(count)
     }
 
     /// Cancels all of a learner's jobs without waiting for them to stop. Returns how many were cancelled.
     pub fn cancel(&self, learner: &str) -> usize {
-        let pending = self.0.pending.lock();
+        let pending = self.pending.lock();
         let learner_jobs = pending.iter().filter(|(key, _)| key.learner == learner);
         learner_jobs.inspect(|(_, pending)| pending.cancel.cancel()).count()
     }
 
     /// The waiting and running jobs of a learner.
     pub fn pending_runs(&self, learner: &str) -> BTreeMap<CellKey, PendingRun> {
-        let pending = self.0.pending.lock();
+        let pending = self.pending.lock();
         let learner_jobs = pending.iter().filter(|(key, _)| key.learner == learner);
         learner_jobs.map(|(key, pending)| (key.cell.clone(), pending.pending_run)).collect()
     }
 
     /// The position of a learner's job among all that wait, from 1.
     pub fn position(&self, learner: &str, cell: CellKey) -> Option<usize> {
-        self.0.pending.lock().get(&JobKey { learner: learner.to_owned(), cell })?.ticket.position()
+        self.pending.lock().get(&JobKey { learner: learner.to_owned(), cell })?.ticket.position()
     }
 
     /// Notifies whenever a job is added, starts or ends.
     pub fn changes(&self) -> watch::Receiver<u64> {
-        self.0.change_counter.subscribe()
+        self.change_counter.subscribe()
     }
 
     /// Cancel all jobs, and wait until none of their processes is left.
     pub async fn close(&self) {
-        self.0.closing.cancel();
-        self.0.tasks.close();
-        self.0.tasks.wait().await;
+        self.closing.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
     }
-}
 
-impl MatrixQueueInner {
     fn notify_change(&self) {
         self.change_counter.send_modify(|n| *n += 1);
     }

@@ -15,7 +15,6 @@ use tokio::sync::OnceCell;
 use super::process::ManagedStore;
 use super::standby::Standby;
 use crate::error::LabError;
-use crate::link::Upstream;
 use crate::protocol::control::PostgresLogin;
 use crate::stores::cluster::{self, Cluster, DATABASE, REPLICA_ROLE};
 use crate::stores::coordinators::programs::InstalledCoordinator;
@@ -207,14 +206,6 @@ impl EmbeddedStores {
             Endpoint::ZooKeeper => self.zookeeper.get(),
             Endpoint::Bank | Endpoint::Other => None,
         }
-    }
-
-    pub(super) fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
-        self.store(endpoint).map(ManagedStore::upstream)
-    }
-
-    pub(super) fn node_socket(&self, node: u8) -> Option<PathBuf> {
-        self.store(Endpoint::Redis(node)).map(ManagedStore::socket)
     }
 
     pub(super) fn postgres_options(&self) -> PgConnectOptions {

@@ -140,7 +140,7 @@ impl Arena {
     /// Returns the store's real address, to which its link forwards. `None` for the bank, which is not a store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
-            ArenaStores::Embedded(embedded_stores) => embedded_stores.upstream(endpoint),
+            ArenaStores::Embedded(embedded_stores) => embedded_stores.store(endpoint).map(ManagedStore::upstream),
             ArenaStores::Shared(shared) => shared.upstream(endpoint),
         }
     }
@@ -211,7 +211,8 @@ impl Arena {
         let unknown = || LabError::NotApplicable("there is no such Redis node");
         match &*self.stores {
             ArenaStores::Embedded(embedded_stores) => {
-                Ok(redis::Client::open(redis_node::unix(&embedded_stores.node_socket(node).ok_or_else(unknown)?))?)
+                let store = embedded_stores.store(Endpoint::Redis(node)).ok_or_else(unknown)?;
+                Ok(redis::Client::open(redis_node::unix(&store.socket()))?)
             }
             ArenaStores::Shared(shared) => Ok(redis::Client::open(shared.redis_url(node).ok_or_else(unknown)?)?),
         }

@@ -319,7 +319,7 @@ async fn read_locks(
             read_from(lock_at, &pool, &mut key_reader, &mut queue_reader, &known_locks, &paused_stores, &state_watch);
         match timeout(READ_TIMEOUT, read).await {
             Ok(Ok(ReadResult { readings, next_poll, is_complete })) => {
-                next_read = readings.iter().filter_map(|reading| reading.expires()).chain(next_poll).min();
+                next_read = readings.iter().filter_map(|reading| reading.expires).chain(next_poll).min();
                 for mut reading in readings {
                     // If the current strategy has no fencing tokens (epochs), ignore any that an earlier strategy left
                     // behind.

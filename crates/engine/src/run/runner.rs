@@ -17,7 +17,6 @@ use domain::ids::Endpoint;
 use domain::judge::Verdict;
 use domain::setup::MinimumError;
 use domain::situation::Obstacle;
-use futures_util::future::BoxFuture;
 use scenario::{ExpectationResult, Scenario};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
@@ -60,10 +59,6 @@ pub struct Finished {
     /// The complete log.
     pub events: Vec<Arc<Event>>,
 }
-
-/// The signature of [`run_cancellable`]. Lets callers pass a different runner, such as the one for homework.
-pub type RunScenario =
-    for<'a> fn(&'a Lab, &'a Scenario, Option<String>, &'a CancellationToken) -> BoxFuture<'a, Finished>;
 
 /// Returns the SHA-256 of the scenario's canonical TOML, in hexadecimal. The hash identifies the scenario.
 pub fn script_hash(scenario: &Scenario) -> String {

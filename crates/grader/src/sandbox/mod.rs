@@ -19,7 +19,7 @@ pub mod resp;
 pub mod stopped_clock;
 pub mod wire;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -38,10 +38,6 @@ impl SandboxFolder {
         private_folder(&path, lab.store_user())?;
         let sockets = Sockets::for_folder(&path, lab.store_user())?;
         Ok(SandboxFolder { path, sockets })
-    }
-
-    fn path(&self) -> &Path {
-        &self.path
     }
 }
 

@@ -146,14 +146,14 @@ impl PostgresSandbox {
     /// Starts a cluster and creates the exercise's tables.
     pub async fn open(lab: &Lab, factory: &SandboxFactory, schema: &'static str) -> Result<PostgresSandbox, LabError> {
         let folder = SandboxFolder::new(lab)?;
-        let data = folder.path().join(POSTGRES);
+        let data = folder.path.join(POSTGRES);
         let (template, user, to) = (factory.template.clone(), factory.launcher.user.clone(), data.clone());
         let copied = tokio::task::spawn_blocking(move || template.copy(&to, user.as_ref())).await;
         copied.map_err(|error| LabError::Lab(error.to_string()))??;
         let cluster = Cluster {
             data,
             sockets: folder.sockets.folder().to_owned(),
-            log: folder.path().join("postgres.log"),
+            log: folder.path.join("postgres.log"),
             password: factory.template.password().to_owned(),
         };
         let process = cluster.start(&factory.launcher).await?;

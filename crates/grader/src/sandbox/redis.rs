@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use course::homework::lua::RedisResponse;
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::stores::programs::{self, InstalledProgram};
+use engine::stores::programs::InstalledProgram;
 use engine::stores::redis_node::{connect, unix};
 use engine::stores::redis_sandbox::{self, LEARNER, LIMITS, REDIS_7};
 use engine::stores::{StoreStartError, environment, log_file, log_tail};
@@ -34,23 +34,6 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval between readiness checks while Redis starts.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// The Redis binary that all sandboxes use. Located once per lab.
-#[derive(Clone, Debug)]
-pub struct SandboxFactory {
-    redis: InstalledProgram,
-}
-
-impl SandboxFactory {
-    pub fn open() -> Result<SandboxFactory, LabError> {
-        Ok(SandboxFactory { redis: programs::find_redis()? })
-    }
-
-    /// Whether the server is Redis 7 or later. Valkey always qualifies, because its first version is 7.2.
-    fn is_redis_7(&self) -> bool {
-        self.redis.version >= REDIS_7
-    }
-}
-
 pub struct RedisSandbox {
     process: Process,
     admin: MultiplexedConnection,
@@ -61,11 +44,11 @@ pub struct RedisSandbox {
 }
 
 impl RedisSandbox {
-    pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<RedisSandbox, LabError> {
+    pub async fn open(lab: &Lab, program: &InstalledProgram) -> Result<RedisSandbox, LabError> {
         let folder = SandboxFolder::new(lab)?;
-        let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
+        let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path.join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());
-        let folder_path = folder.path().display().to_string();
+        let folder_path = folder.path.display().to_string();
         let socket_path = socket.display().to_string();
         let args = vec![
             ("--port", "0"),
@@ -79,19 +62,20 @@ impl RedisSandbox {
             // Redis 7 renamed this option to `busy-reply-threshold`, but still accepts the old name.
             ("--lua-time-limit", "200"),
         ];
-        let is_redis_7 = factory.is_redis_7();
+        // Valkey always qualifies, because its first version is 7.2.
+        let is_redis_7 = program.version >= REDIS_7;
         let spawned = lab
             .warden()
             .spawn(Spawn {
-                program: factory.redis.path.clone(),
+                program: program.path.clone(),
                 args: args
                     .iter()
                     .flat_map(|(name, value)| [*name, *value])
-                    .chain(redis_sandbox::options(factory.redis.version))
+                    .chain(redis_sandbox::options(program.version))
                     .map(str::to_owned)
                     .collect(),
                 env: environment(),
-                folder: folder.path().to_owned(),
+                folder: folder.path.clone(),
                 user: lab.store_user().cloned(),
                 limits: LIMITS,
                 io: Io::Nothing,
@@ -105,7 +89,7 @@ impl RedisSandbox {
             if socket.exists() {
                 let connection_info = unix(&socket).into_connection_info()?.set_redis_settings(login.clone());
                 if let Ok(mut admin) = connect(connection_info).await {
-                    let added = redis_sandbox::add_learner(&mut admin, factory.redis.version, &[]).await;
+                    let added = redis_sandbox::add_learner(&mut admin, program.version, &[]).await;
                     break added.map(|()| admin).map_err(LabError::from);
                 }
             }

@@ -63,6 +63,7 @@ pub(super) struct Reading {
     /// The expiry time by the database's clock, in microseconds since the Unix epoch.
     pub(super) expires_us: Option<i64>,
     pub(super) ttl_us: Option<i64>,
+    /// When the lock expires. The observer must read the lock again at that time.
     pub(super) expires: Option<Instant>,
 }
 
@@ -108,11 +109,6 @@ pub(super) async fn read(
 }
 
 impl Reading {
-    /// When the lock expires. The observer must read the lock again at that time.
-    pub(super) fn expires(&self) -> Option<Instant> {
-        self.expires
-    }
-
     /// Has the lock changed between two readings?
     pub(super) fn differs(&self, other: &Reading) -> bool {
         (self.state, &self.token, &self.owner, self.epoch) != (other.state, &other.token, &other.owner, other.epoch)
