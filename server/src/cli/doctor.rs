@@ -49,42 +49,28 @@ struct DoctorFinding {
     text: String,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, strum::Display)]
 enum DoctorStatus {
+    #[strum(to_string = "ok")]
     Good,
     /// The lab can start, but some features will not work.
+    #[strum(to_string = "lacking")]
     Warning,
     /// A problem that prevents the lab from starting.
+    #[strum(to_string = "problem")]
     Problem,
-}
-
-impl DoctorStatus {
-    fn name(self) -> &'static str {
-        match self {
-            DoctorStatus::Good => "ok",
-            DoctorStatus::Warning => "lacking",
-            DoctorStatus::Problem => "problem",
-        }
-    }
-}
-
-impl DoctorFinding {
-    fn new(subject: &'static str, result: Result<String, String>) -> DoctorFinding {
-        match result {
-            Ok(text) => DoctorFinding { subject, status: DoctorStatus::Good, text },
-            Err(text) => DoctorFinding { subject, status: DoctorStatus::Problem, text },
-        }
-    }
 }
 
 /// Print all findings. Fails if the lab would not start.
 pub fn main(args: Args, version: &str) -> ExitCode {
     let findings = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime.block_on(check(&args, version)),
-        Err(error) => vec![DoctorFinding::new("runtime", Err(error.to_string()))],
+        Err(error) => {
+            vec![DoctorFinding { subject: "runtime", status: DoctorStatus::Problem, text: error.to_string() }]
+        }
     };
     for DoctorFinding { subject, status, text } in &findings {
-        output::line(format_args!("{:<8} {subject:<16} {text}", status.name()));
+        output::line(format_args!("{status:<8} {subject:<16} {text}"));
     }
     let count = |state| findings.iter().filter(|finding| finding.status == state).count();
     match count(DoctorStatus::Problem) {
@@ -109,33 +95,39 @@ fn fail(text: &str) -> ExitCode {
 struct DoctorFindings(Vec<DoctorFinding>);
 
 impl DoctorFindings {
-    fn add(&mut self, subject: &'static str, result: Result<String, String>) {
-        self.0.push(DoctorFinding::new(subject, result));
+    fn good(&mut self, subject: &'static str, text: String) {
+        self.0.push(DoctorFinding { subject, status: DoctorStatus::Good, text });
+    }
+
+    fn warn(&mut self, subject: &'static str, text: String) {
+        self.0.push(DoctorFinding { subject, status: DoctorStatus::Warning, text });
+    }
+
+    fn add(&mut self, subject: &'static str, result: Result<String, impl ToString>) {
+        match result {
+            Ok(text) => self.good(subject, text),
+            Err(error) => {
+                self.0.push(DoctorFinding { subject, status: DoctorStatus::Problem, text: error.to_string() })
+            }
+        }
     }
 }
 
 async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
     let mut findings = DoctorFindings::default();
-    findings.add("aegis", Ok(format!("{version}, {}", executable_path())));
+    findings.good("aegis", format!("{version}, {}", executable_path()));
     match (&args.lab.postgres_url, args.lab.redis_urls.as_slice()) {
         (None, []) => {
             if let Err(error) = check_environment() {
-                findings.add("environment", Err(error.to_string()));
+                findings.add("environment", Err(error));
             }
-            findings.add(
-                "postgres",
-                error_to_string(PostgresPrograms::find().map(|postgres| postgres.postgres.to_string())),
-            );
-            findings.add("redis", error_to_string(find_redis().map(|redis| redis.to_string())));
+            findings.add("postgres", PostgresPrograms::find().map(|postgres| postgres.postgres.to_string()));
+            findings.add("redis", find_redis().map(|redis| redis.to_string()));
             for (subject, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
-                findings.0.push(match InstalledCoordinator::find(store) {
-                    Ok(found) => {
-                        DoctorFinding::new(subject, Ok(format!("starts on demand ({})", found.program().display())))
-                    }
-                    Err(missing) => {
-                        DoctorFinding { subject, status: DoctorStatus::Warning, text: missing.text().to_owned() }
-                    }
-                });
+                match InstalledCoordinator::find(store) {
+                    Ok(found) => findings.good(subject, format!("starts on demand ({})", found.program().display())),
+                    Err(missing) => findings.warn(subject, missing.text().to_owned()),
+                }
             }
         }
         (Some(postgres), [_, ..]) => {
@@ -145,12 +137,12 @@ async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
                 let connections = config.budget().capacity();
                 format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
             });
-            findings.add("shared stores", error_to_string(text));
-            let to_warning = |text| DoctorFinding { subject: "shared stores", status: DoctorStatus::Warning, text };
-            findings.0.extend(advice.into_iter().map(to_warning));
+            findings.add("shared stores", text);
+            for text in advice {
+                findings.warn("shared stores", text);
+            }
         }
-        _ => findings
-            .add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned())),
+        _ => findings.add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither")),
     }
     let user = store_user();
     findings.add(
@@ -163,8 +155,8 @@ async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
     );
     let data = DataDir::open(args.lab.data_dir.as_deref(), user.ok().flatten().as_ref());
     let data = data.and_then(|data| data.check_writable().map(|()| data));
-    findings.add("data folder", error_to_string(data.as_ref().map(|data| data.root().display().to_string())));
-    findings.add("control plane", error_to_string(check_control(&args.lab, data.as_ref().ok()).await));
+    findings.add("data folder", data.as_ref().map(|data| data.root().display().to_string()));
+    findings.add("control plane", check_control(&args.lab, data.as_ref().ok()).await);
     let port = match TcpListener::bind((args.host, args.port)) {
         Ok(_) => Ok(format!("{} on {} is free", args.port, args.host)),
         Err(error) => Err(format!(
@@ -175,20 +167,20 @@ async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
         )),
     };
     findings.add("port", port);
-    findings.add("host names", Ok(AllowedHosts::new(args.host, &args.allowed_hosts).to_string()));
+    findings.good("host names", AllowedHosts::new(args.host, &args.allowed_hosts).to_string());
     let loopback = TcpListener::bind(("127.0.0.1", 0))
         .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
-    findings.add("loopback", error_to_string(loopback));
-    findings.0.push(match open_files::raise_limit() {
-        Ok(limit) => DoctorFinding::new("open files", Ok(format!("up to {limit}"))),
-        Err(error) => DoctorFinding { subject: "open files", status: DoctorStatus::Warning, text: error.to_string() },
-    });
+    findings.add("loopback", loopback);
+    match open_files::raise_limit() {
+        Ok(limit) => findings.good("open files", format!("up to {limit}")),
+        Err(error) => findings.warn("open files", error.to_string()),
+    }
     let site = Site::find(args.site_root.as_deref());
     // Missing web page files are not fatal, because scenarios can run without a browser.
-    findings.0.push(match site.problem() {
-        None => DoctorFinding::new("page", Ok(site.to_string())),
-        Some(text) => DoctorFinding { subject: "page", status: DoctorStatus::Warning, text },
-    });
+    match site.problem() {
+        None => findings.good("page", site.to_string()),
+        Some(text) => findings.warn("page", text),
+    }
     findings.0
 }
 
@@ -224,10 +216,6 @@ async fn check_control(config: &LabConfig, data: Option<&DataDir>) -> Result<Str
         }
     }
     Ok(place.to_string())
-}
-
-fn error_to_string<E: std::fmt::Display>(result: Result<String, E>) -> Result<String, String> {
-    result.map_err(|error| error.to_string())
 }
 
 fn executable_path() -> String {

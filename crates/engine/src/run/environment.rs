@@ -108,6 +108,7 @@ pub struct EnvironmentParts {
 }
 
 /// The part of a run's environment that changes as scenario steps or the learner's clicks are executed.
+#[derive(Default)]
 pub struct MutableState {
     /// The id of the current log segment.
     pub id: RunId,
@@ -141,30 +142,6 @@ pub struct MutableState {
     /// The pooler in front of Postgres, once a strategy has needed it.
     pub(super) pooler: Option<Pooler>,
     faults: ActiveFaults,
-}
-
-impl MutableState {
-    fn new(id: RunId, setup: Setup, catalog: Vec<Schedule>) -> MutableState {
-        MutableState {
-            id,
-            setup,
-            catalog,
-            latest_fired_slots: BTreeMap::new(),
-            killed_replicas: BTreeMap::new(),
-            newest_fire_ms: 0,
-            passed_gate_stops: BTreeMap::new(),
-            clock_shifts_ms: BTreeMap::new(),
-            elapsed_ms: 0,
-            repeated_ms: 0,
-            overrun_ms: 0,
-            pending_ageing_ms: BTreeMap::new(),
-            shift_statements: Vec::new(),
-            aliases: Aliases::default(),
-            coordinators: BTreeSet::new(),
-            pooler: None,
-            faults: ActiveFaults::default(),
-        }
-    }
 }
 
 impl Deref for Environment {
@@ -218,7 +195,7 @@ impl Environment {
             traffic.clone(),
             adapters,
         );
-        let state = Mutex::new(MutableState::new(id, setup, catalog));
+        let state = Mutex::new(MutableState { id, setup, catalog, ..MutableState::default() });
         let parts = Arc::new(EnvironmentParts {
             recorder,
             state_watch,

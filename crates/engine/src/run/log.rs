@@ -29,17 +29,11 @@ pub fn end_copy(events: &mut Vec<Arc<Event>>, why: EndReason) {
 }
 
 /// The events of one run.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Log {
     events: Mutex<Vec<Arc<Event>>>,
     /// The number of the newest event. Readers wait for it to change.
     newest_seq: watch::Sender<u64>,
-}
-
-impl Default for Log {
-    fn default() -> Self {
-        Log { events: Mutex::default(), newest_seq: watch::Sender::new(0) }
-    }
 }
 
 impl Log {

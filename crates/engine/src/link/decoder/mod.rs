@@ -116,6 +116,7 @@ impl BytesToSkip {
     }
 }
 
+#[derive(Default)]
 pub(super) struct Decoder {
     /// `None` for an unknown store, and after decoding has stopped because of an invalid or oversized message.
     protocol: Option<Box<dyn Protocol>>,
@@ -140,16 +141,7 @@ impl Decoder {
             Endpoint::Other => None,
             _ => Some(Box::<redis::RedisDecoder>::default()),
         };
-        Decoder {
-            protocol,
-            unread: Default::default(),
-            request_count: 0,
-            reply_count: 0,
-            last_held_request: 0,
-            link_counter,
-            bytes_sent: 0,
-            fallible_span: None,
-        }
+        Decoder { protocol, link_counter, ..Decoder::default() }
     }
 
     /// Whether a request that a `hold` fault catches is still unanswered. The fault blocks this connection only while
