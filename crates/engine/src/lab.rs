@@ -339,10 +339,6 @@ impl Lab {
         MissingCapabilities(missing)
     }
 
-    pub fn warden_pid(&self) -> u32 {
-        self.arena_config.warden.pid()
-    }
-
     /// Resolves when the warden has died. All stores and replicas die with it, so the lab is then unusable.
     pub async fn warden_died(&self) {
         self.arena_config.warden.gone().await;

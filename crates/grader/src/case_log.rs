@@ -115,17 +115,16 @@ impl CaseLog {
         self.events.len() as u64
     }
 
-    fn push(&mut self, at_us: u64, source: Source, kind: Kind) -> u64 {
+    fn push(&mut self, at_us: u64, source: Source, kind: Kind) {
         let seq = self.last_seq() + 1;
         self.events.push(Event { seq, at_us, until_us: None, source, kind });
-        seq
     }
 
-    fn push_runner_event(&mut self, kind: Kind) -> u64 {
+    fn push_runner_event(&mut self, kind: Kind) {
         self.push(clock::now_us(), Source::Runner, kind)
     }
 
-    fn push_replica_event(&mut self, name: &str, kind: Kind) -> u64 {
+    fn push_replica_event(&mut self, name: &str, kind: Kind) {
         let source = Source::Replica { name: name.to_owned(), incarnation: 1 };
         self.push(clock::now_us(), source, kind)
     }
@@ -183,7 +182,7 @@ impl CaseLog {
     }
 
     /// Records the store's reply to the replica's latest command.
-    pub fn command_answered(&mut self, replica: &str, name: &str, reply: Reply) -> u64 {
+    pub fn command_answered(&mut self, replica: &str, name: &str, reply: Reply) {
         let (command, sent_us) = self.pending_commands.remove(replica).unwrap_or((CommandId(0), clock::now_us()));
         let took_us = clock::now_us().saturating_sub(sent_us);
         if name != GRADER {
@@ -211,14 +210,14 @@ impl CaseLog {
     }
 
     /// Records a row change. `row` is `None` for a deletion.
-    pub fn row_changed(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) -> u64 {
+    pub fn row_changed(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) {
         let row = row.map(|row| row.iter().map(|(name, value)| (name.clone(), value.clone())).collect());
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Row { table: table.to_owned(), key: key.to_owned(), row })
     }
 
     /// Records a change to a Redis key. `value` is `None` if the key was deleted or has expired.
-    pub fn key_changed(&mut self, key: &str, value: Option<String>, pttl_ms: i64) -> u64 {
+    pub fn key_changed(&mut self, key: &str, value: Option<String>, pttl_ms: i64) {
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Key { key: key.to_owned(), value, pttl_ms })
     }
@@ -226,8 +225,8 @@ impl CaseLog {
     /// Appends a rule violation and ends the log. Returns the violation's sequence number and all events.
     pub fn finish_violated(mut self, explanation: &str) -> (u64, Vec<Event>) {
         let text = explanation.to_owned();
-        let violation_seq = self.push_runner_event(Kind::Trouble { problem: Problem { whose: Blame::Answer, text } });
-        (violation_seq, self.finish())
+        self.push_runner_event(Kind::Trouble { problem: Problem { whose: Blame::Answer, text } });
+        (self.last_seq(), self.finish())
     }
 
     pub fn finish(mut self) -> Vec<Event> {

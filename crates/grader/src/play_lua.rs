@@ -388,7 +388,7 @@ impl LuaRun<'_> {
                     let pttl_ms = expires.map_or(-1, |at| at - now_ms);
                     self.case_log.key_changed(&escape(name), Some(escape(value)), pttl_ms);
                 }
-                (_, None) => _ = self.case_log.key_changed(&escape(name), None, -2),
+                (_, None) => self.case_log.key_changed(&escape(name), None, -2),
             }
         }
         self.keys = keys;

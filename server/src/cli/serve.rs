@@ -142,7 +142,7 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
         lab.close().await;
         return Err(error.into());
     }
-    let sessions = |archive| Sessions::starting_with(lab.clone(), archive, limits, setup);
+    let sessions = |archive| Sessions::new(lab.clone(), archive, limits, setup);
     let site = Site::find(args.site_root.as_deref());
     let served = serve_lab(&lab, listener, &shutdown, site, allowed_hosts, application, sessions).await;
     lab.close().await;

@@ -95,11 +95,7 @@ struct Shared {
 }
 
 impl Sessions {
-    pub fn new(lab: Arc<Lab>, archive: RunArchive, limits: Limits) -> Sessions {
-        Sessions::starting_with(lab, archive, limits, Setup::live())
-    }
-
-    pub fn starting_with(lab: Arc<Lab>, archive: RunArchive, limits: Limits, initial_setup: Setup) -> Sessions {
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, limits: Limits, initial_setup: Setup) -> Sessions {
         let journal_folder = lab.data_dir().root().join("live");
 
         Sessions(Arc::new(Shared {

@@ -28,7 +28,7 @@ async fn check_processes(setup: Setup, most: usize) {
     let data = data_dir();
     let lab = Lab::open(LabConfig { no_spare_arena: false, ..config(data.path()) }).await.unwrap();
     Control::of(&lab).await.unwrap();
-    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), Limits::default());
+    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), Limits::default(), Setup::live());
     let live = sessions.open_with("learner-1", setup).await.unwrap();
     let _watching = live.watch();
     // Wait for some payments before counting processes, because the bank connects to Postgres only on demand.
@@ -38,8 +38,8 @@ async fn check_processes(setup: Setup, most: usize) {
 
     let processes = || {
         let mut all = processes_of(data.path());
-        all.retain(|(pid, command)| *pid != lab.warden_pid() && !command.contains("aegis_bank"));
-        all.extend([(lab.warden_pid(), "warden".to_owned()), (std::process::id(), "server".to_owned())]);
+        all.retain(|(pid, command)| *pid != lab.warden().pid() && !command.contains("aegis_bank"));
+        all.extend([(lab.warden().pid(), "warden".to_owned()), (std::process::id(), "server".to_owned())]);
         all
     };
     let all = processes();

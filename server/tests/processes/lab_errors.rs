@@ -116,7 +116,7 @@ async fn a_killed_warden_is_reported() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let arena = lab.arena(&BTreeMap::new()).await.unwrap();
-    kill(Pid::from_raw(lab.warden_pid() as i32), Signal::SIGKILL).unwrap();
+    kill(Pid::from_raw(lab.warden().pid() as i32), Signal::SIGKILL).unwrap();
     lab.warden_died().await;
     assert!(matches!(lab.arena(&BTreeMap::new()).await, Err(LabError::WardenGone)));
     assert!(matches!(arena.spawn_replica("A", 1).await, Err(LabError::WardenGone)));

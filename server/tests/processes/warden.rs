@@ -172,7 +172,7 @@ async fn server_to_kill() {
     for node in [1, 2] {
         arena.store(Endpoint::Redis(node)).unwrap().stop().await.unwrap();
     }
-    print_line(&format!("{READY}{}", lab.warden_pid()));
+    print_line(&format!("{READY}{}", lab.warden().pid()));
     lab.warden_died().await;
     print_line(BROKEN);
     std::future::pending::<()>().await;

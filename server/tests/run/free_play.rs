@@ -14,6 +14,7 @@ use domain::action::{Action, NextMove};
 use domain::event::{Event, Kind};
 use domain::guard::Guard;
 use domain::judge::Verdict;
+use domain::setup::Setup;
 use domain::setup::SetupChange;
 use domain::strategy::{self, LockAt, StrategyInfo};
 use engine::lab::Lab;
@@ -87,7 +88,8 @@ async fn play_all(seeds: impl Iterator<Item = u64>) {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let archive = RunArchive::new(lab.clone());
-    let sessions = Sessions::new(lab.clone(), archive.clone(), Limits { sessions: AT_A_TIME, ..Limits::default() });
+    let sessions =
+        Sessions::new(lab.clone(), archive.clone(), Limits { sessions: AT_A_TIME, ..Limits::default() }, Setup::live());
     let play = async |seed: u64| {
         let mut game = Box::pin(RandomSession::begin(&sessions, seed)).await;
         let played = AssertUnwindSafe(Box::pin(game.play(&lab, &archive, &sessions))).catch_unwind().await;
@@ -279,7 +281,7 @@ impl RandomSession {
         let after = self.picture_at_rest().await;
         for _ in 0..if self.has_short_lease() { 2 } else { 1 } {
             self.transcript.push("Undo".to_owned());
-            timeout(LIMIT, Box::pin(self.live.undo())).await.expect("Undo hangs").expect("Undo fails");
+            timeout(LIMIT, Box::pin(self.live.undo_actions(1))).await.expect("Undo hangs").expect("Undo fails");
             self.picture_at_rest().await.assert_is("Undo", &before);
             self.make(action).await;
             self.picture_at_rest().await.assert_is("the same move", &after);

@@ -7,6 +7,7 @@ use app::run::data::{IdleEnd, IdleReason, PreviousRun};
 use domain::action::Action;
 use domain::event::{CloseReason, Kind};
 use domain::machine::LockState;
+use domain::setup::Setup;
 use domain::setup::SetupChange;
 use server::control::archive::RunArchive;
 use server::live::{Limits, LiveSession, Sessions, StartRequest};
@@ -22,7 +23,7 @@ async fn with_memory(retention: Duration, test: impl AsyncFnOnce(&Sessions)) {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let limits = Limits { unwatched_timeout: Duration::ZERO, retention, ..Limits::with_labs(1) };
-    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), limits);
+    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), limits, Setup::live());
     test(&sessions).await;
     sessions.close_all().await;
     lab.close().await;
@@ -46,7 +47,7 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
     with_one_lab(async |sessions| {
         let first = sessions.open_by_hand("ann").await.unwrap();
         step(&first, "ABAA").await;
-        first.undo().await.unwrap();
+        first.undo_actions(1).await.unwrap();
         first.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
         first.act(Action::Elapse { ms: first.setup().lease_ms }).await.unwrap();
         step(&first, "BBBB").await;
@@ -61,7 +62,7 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
         step(&second, "A").await;
         let is_double = |kind: &Kind| matches!(kind, Kind::EffectSettled { nth: 2, .. });
         until("A pays a second time", || count(&second.log().after(0), is_double) == 1).await;
-        assert_eq!(second.undo().await.unwrap().count, 10);
+        assert_eq!(second.undo_actions(1).await.unwrap().count, 10);
 
         second.suspend(CloseReason::EndedByOwner).await;
         assert_eq!(sessions.open_by_hand("ann").await.unwrap().move_summary().await.count, 0);

@@ -23,7 +23,7 @@ const OWNER: &str = "learner-1";
 
 fn sessions(lab: &Arc<Lab>, limits: Limits) -> (Sessions, RunArchive) {
     let archive = RunArchive::new(lab.clone());
-    (Sessions::new(lab.clone(), archive.clone(), limits), archive)
+    (Sessions::new(lab.clone(), archive.clone(), limits, Setup::live()), archive)
 }
 
 /// A set-up without cron timers and with a short job. The lease and the store timeout are long enough for a busy
@@ -280,7 +280,7 @@ async fn an_undo_waits_for_its_turn_to_start_stores() {
     let live = sessions.open_by_hand(OWNER).await.unwrap();
     live.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
     let turn = lab.starts.acquire(engine::starts::StartPriority::Background).await;
-    let mut undo = Box::pin(live.undo());
+    let mut undo = Box::pin(live.undo_actions(1));
     assert!(tokio::time::timeout(3 * began.elapsed(), &mut undo).await.is_err());
     drop(turn);
     assert_eq!(undo.await.unwrap().count, 0);
@@ -304,7 +304,7 @@ async fn an_undo_that_fails_changes_nothing() {
     let steps = || count(&live.log().after(0), |kind| matches!(kind, Kind::StepBegan { .. } | Kind::Undone { .. }));
     let steps_before = steps();
 
-    let refused = live.undo().await.unwrap_err();
+    let refused = live.undo_actions(1).await.unwrap_err();
     assert!(matches!(refused, ActionError::NotUndone(_)), "{refused}");
     assert_eq!((live.move_summary().await, steps()), (moves, steps_before));
     step().await;

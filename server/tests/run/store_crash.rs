@@ -31,7 +31,7 @@ fn pid_of(log: &Log, store: Endpoint) -> Pid {
 async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the_store() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), Limits::default());
+    let sessions = Sessions::new(lab.clone(), RunArchive::new(lab.clone()), Limits::default(), Setup::live());
     // The store timeout also limits each round trip of a reconnect, so it must be long enough for a busy machine.
     let setup = Setup { cron: false, store_timeout_ms: 5_000, ..Setup::live() };
     let live = sessions.open_with("learner-1", setup).await.unwrap();

@@ -3,6 +3,7 @@
 use domain::action::Action;
 use domain::event::{Kind, in_force};
 use domain::ids::Endpoint;
+use domain::setup::Setup;
 use engine::lab::{Lab, LabConfig};
 use engine::run::ActionError;
 use serde_json::{Value, json};
@@ -134,19 +135,19 @@ async fn undo_that_fails_without_room_makes_all_moves_again() {
     let data = data_dir();
     let lab = Lab::open(LabConfig { postgres_url: Some(postgres), redis_urls, ..config(data.path()) }).await.unwrap();
     let archive = RunArchive::new(lab.clone());
-    let sessions = Sessions::new(lab.clone(), archive.clone(), Limits::default());
+    let sessions = Sessions::new(lab.clone(), archive.clone(), Limits::default(), Setup::live());
     let live = sessions.start("ann", StartRequest { replicas: Some(4), ..StartRequest::default() }).await.unwrap();
     live.act(Action::Sql(DIVIDE.to_owned())).await.unwrap();
     live.act(Action::Step { replica: "A".to_owned(), until: None }).await.unwrap();
     let moves = live.move_summary().await;
 
-    assert!(matches!(live.undo().await, Err(ActionError::NotUndone(_))));
+    assert!(matches!(live.undo_actions(1).await, Err(ActionError::NotUndone(_))));
     assert_eq!(live.move_summary().await, moves);
     let log = live.log().after(0);
     assert!(matches!(in_force(&log)[0].kind, Kind::Undone { .. }) && !live.log().is_ended());
     assert!(in_force(&log).iter().any(|event| matches!(event.kind, Kind::Granted { .. })));
 
-    assert_eq!(live.undo().await, Err(ActionError::Ended), "this time the moves cannot be made again either");
+    assert_eq!(live.undo_actions(1).await, Err(ActionError::Ended), "this time the moves cannot be made again either");
     assert!(sessions.count() == 0 && archive.log(&live.id()).await.unwrap().is_ended());
     deciding.await.unwrap();
     lab.close().await;

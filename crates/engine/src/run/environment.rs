@@ -29,7 +29,7 @@ use super::catalog;
 use super::enforcer::DeadlineEnforcer;
 use super::error::ActionError;
 use super::faults::ActiveFaults;
-use super::log::{Log, Recorder, RunId, new_run_id};
+use super::log::{Recorder, RunId, new_run_id};
 use super::log_writers::LogWriters;
 use super::observer::Observer;
 use super::pooler::Pooler;
@@ -442,7 +442,7 @@ impl EnvironmentParts {
     }
 
     /// Ends the current log segment and starts a new one, which begins with the current set-up, processes and faults.
-    pub fn new_segment(&self) -> (RunId, Arc<Log>) {
+    pub fn new_segment(&self) {
         let id = new_run_id();
         let mut state = self.state();
         let mut first_events = vec![began_event(&id, &self.spec, &state.setup, &state.catalog)];
@@ -455,8 +455,8 @@ impl EnvironmentParts {
         first_events.extend(self.stores.process_events());
         let faults = state.faults.active().iter();
         first_events.extend(faults.map(|(fault, what)| Kind::FaultBegan { fault: *fault, what: what.clone() }));
-        state.id.clone_from(&id);
-        let log = self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first_events);
+        state.id = id;
+        self.recorder.new_segment(Kind::Ended { why: EndReason::Segment }, first_events);
         for (name, _, incarnation) in self.replicas.alive() {
             if let Some(catalog) = self
                 .state_watch
@@ -471,7 +471,6 @@ impl EnvironmentParts {
                 );
             }
         }
-        (id, log)
     }
 }
 

@@ -149,7 +149,7 @@ impl Recorder {
     }
 
     /// Ends the current log segment with the event `last`, and starts a new segment with the events in `first`.
-    pub fn new_segment(&self, last: Kind, first: Vec<Kind>) -> Arc<Log> {
+    pub fn new_segment(&self, last: Kind, first: Vec<Kind>) {
         let mut log = self.log.lock();
         let now = clock::now_us();
         log.push(now, None, Source::Runner, last);
@@ -157,8 +157,7 @@ impl Recorder {
         for kind in first {
             next.push(now, None, Source::Runner, kind);
         }
-        *log = next.clone();
-        next
+        *log = next;
     }
 }
 

@@ -14,11 +14,6 @@ use engine::run::player::Player;
 use super::{LiveSession, MoveSummary};
 
 impl LiveSession {
-    /// Undoes the latest move and returns a summary of the remaining moves.
-    pub async fn undo(&self) -> Result<MoveSummary, ActionError> {
-        self.undo_actions(1).await
-    }
-
     /// Undoes the latest `count` actions with a single replay. If that fails, the session stays as it is.
     pub async fn undo_actions(&self, count: usize) -> Result<MoveSummary, ActionError> {
         self.note_activity();
