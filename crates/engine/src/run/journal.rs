@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use domain::event::{EndReason, Event};
 use serde::{Deserialize, Serialize};
-use tokio::task::JoinHandle;
 use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::log::{Log, RunId, end_copy};
 
@@ -28,7 +28,7 @@ struct JournalHeader {
 /// Writes one log to its file in the background. Dropping it stops the writing and keeps the file.
 pub struct Journal {
     path: PathBuf,
-    task: JoinHandle<()>,
+    task: AbortOnDropHandle<()>,
 }
 
 impl Journal {
@@ -40,7 +40,7 @@ impl Journal {
         let mut header = serde_json::to_vec(&JournalHeader { owner: owner.to_owned() })?;
         header.push(b'\n');
         file.write_all(&header)?;
-        Ok(Journal { path, task: tokio::spawn(append(file, log)) })
+        Ok(Journal { path, task: AbortOnDropHandle::new(tokio::spawn(append(file, log))) })
     }
 
     /// Deletes the file. Call this when the run is stored in the database.
@@ -49,12 +49,6 @@ impl Journal {
         if let Err(error) = fs::remove_file(&self.path) {
             tracing::warn!(path = %self.path.display(), %error, "cannot delete a saved run's temporary log file");
         }
-    }
-}
-
-impl Drop for Journal {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }
 

@@ -11,7 +11,7 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Method, Request, header};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
-use tokio::task::JoinHandle;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{Client, ConnectionError, with_timeout};
 use crate::protocol::bank::{BankReply, SETTLEMENTS_PATH};
@@ -35,14 +35,8 @@ impl BankClient {
 
 /// An open connection. Dropping it closes the socket at once.
 pub(in crate::replica) struct Conn {
+    io: AbortOnDropHandle<hyper::Result<()>>,
     requests: SendRequest<Full<Bytes>>,
-    io: JoinHandle<hyper::Result<()>>,
-}
-
-impl Drop for Conn {
-    fn drop(&mut self) {
-        self.io.abort();
-    }
 }
 
 impl Client for BankClient {
@@ -57,7 +51,7 @@ impl Client for BankClient {
         let stream = with_timeout(limit, TcpStream::connect(("127.0.0.1", self.port))).await?;
         stream.set_nodelay(true)?;
         let (requests, connection) = with_timeout(limit, handshake(TokioIo::new(stream))).await?;
-        Ok(Conn { requests, io: tokio::task::spawn_local(connection) })
+        Ok(Conn { requests, io: AbortOnDropHandle::new(tokio::task::spawn_local(connection)) })
     }
 
     async fn call(&self, conn: &mut Conn, settlement: String) -> Result<EffectAnswer, ConnectionError> {

@@ -11,7 +11,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, RedisError, Script, Value};
 use strategies::CommandLanguage;
 use tokio::net::TcpStream;
-use tokio::task::JoinHandle;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{Client, ConnectionError, with_timeout};
 use crate::replica::context::ReplicaContext;
@@ -49,14 +49,8 @@ pub(in crate::replica) struct RedisCall {
 
 /// An open connection. Dropping it closes the socket at once.
 pub(in crate::replica) struct Conn {
+    io: AbortOnDropHandle<()>,
     redis: MultiplexedConnection,
-    io: JoinHandle<()>,
-}
-
-impl Drop for Conn {
-    fn drop(&mut self) {
-        self.io.abort();
-    }
 }
 
 impl RedisClient {
@@ -125,7 +119,7 @@ impl Client for RedisClient {
         let config = AsyncConnectionConfig::new().set_response_timeout(None).set_connection_timeout(None);
         let connecting = MultiplexedConnection::new_with_config(&self.login, stream, config);
         let (redis, io) = with_timeout(limit, connecting).await?;
-        let mut conn = Conn { redis, io: tokio::task::spawn_local(io) };
+        let mut conn = Conn { redis, io: AbortOnDropHandle::new(tokio::task::spawn_local(io)) };
         let redis = &mut conn.redis;
         with_timeout(limit, redis::cmd("CLIENT").arg("SETNAME").arg(&self.name).query_async::<()>(redis)).await?;
         if self.needs_all_keys {

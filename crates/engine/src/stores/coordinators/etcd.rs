@@ -12,8 +12,8 @@ use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use tokio::net::{TcpStream, UnixStream};
-use tokio::task::JoinHandle;
 use tokio_util::either::Either;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{fill_in_params, plain_reply};
 use crate::link::Upstream;
@@ -30,16 +30,10 @@ const UNKNOWN_OUTCOME_CODES: [i64; 3] = [2, 4, 14];
 
 /// An etcd client with a single connection. Dropping the client closes the socket immediately.
 pub struct EtcdClient {
+    io: AbortOnDropHandle<hyper::Result<()>>,
     requests: SendRequest<Full<Bytes>>,
-    io: JoinHandle<hyper::Result<()>>,
     session: String,
     pub(super) prefix: String,
-}
-
-impl Drop for EtcdClient {
-    fn drop(&mut self) {
-        self.io.abort();
-    }
 }
 
 /// A key-value entry read from etcd.
@@ -61,8 +55,8 @@ impl EtcdClient {
             }
         };
         let (requests, io) = handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-        let mut etcd =
-            EtcdClient { requests, io: tokio::spawn(io), session: session.to_owned(), prefix: prefix.to_owned() };
+        let io = AbortOnDropHandle::new(tokio::spawn(io));
+        let mut etcd = EtcdClient { requests, io, session: session.to_owned(), prefix: prefix.to_owned() };
         etcd.request("kv/range", json!({ "key": "/" })).await?;
         Ok(etcd)
     }
