@@ -134,16 +134,7 @@ impl Links {
         let mut ports = BTreeMap::new();
         for endpoint in Endpoint::of_replicas().chain(Endpoint::COORDINATORS).chain([Endpoint::Other]) {
             let id = LinkId { replica: replica.to_owned(), endpoint };
-            let port = match links.get(&id) {
-                Some(link) => link.port,
-                None => {
-                    let link = self.open_link(&id)?;
-                    let port = link.port;
-                    links.insert(id, link);
-                    port
-                }
-            };
-            ports.insert(endpoint, port);
+            ports.insert(endpoint, self.open_if_missing(&mut links, id)?);
         }
         Ok(ports)
     }
@@ -164,17 +155,18 @@ impl Links {
         Ok(ports)
     }
 
-    fn open_link(&self, id: &LinkId) -> Result<Link, LinkError> {
-        let (sender, rules) = watch::channel(LinkRules::default());
+    /// Returns the link's port.
+    fn open_if_missing(&self, links: &mut BTreeMap<LinkId, Link>, id: LinkId) -> Result<u16, LinkError> {
+        if let Some(link) = links.get(&id) {
+            return Ok(link.port);
+        }
+
+        let (rules, receiver) = watch::channel(LinkRules::default());
         let (count, active_connections) = watch::channel(0);
-        let port = self.listen(id, rules, count, None)?;
-        Ok(Link {
-            port,
-            adapter_port: None,
-            adapter_requests: RequestCounter::default(),
-            rules: sender,
-            active_connections,
-        })
+        let port = self.listen(&id, receiver, count, None)?;
+        let adapter_requests = RequestCounter::default();
+        links.insert(id, Link { port, adapter_port: None, adapter_requests, rules, active_connections });
+        Ok(port)
     }
 
     fn listen(
@@ -351,14 +343,7 @@ impl Links {
     pub fn add_replication(&self, endpoint: Endpoint, primary: Upstream) -> Result<u16, LinkError> {
         let id = LinkId { replica: endpoint.primary().unwrap_or(endpoint).to_string(), endpoint };
         self.set_upstream(endpoint, primary);
-        let mut links = self.links.lock();
-        if let Some(link) = links.get(&id) {
-            return Ok(link.port);
-        }
-        let link = self.open_link(&id)?;
-        let port = link.port;
-        links.insert(id, link);
-        Ok(port)
+        self.open_if_missing(&mut self.links.lock(), id)
     }
 
     /// Refuses new connections to an endpoint, as if nothing listened there.
