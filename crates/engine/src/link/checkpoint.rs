@@ -87,14 +87,6 @@ impl PendingReply {
 #[derive(Clone, Debug)]
 pub(super) struct CheckpointSender(mpsc::UnboundedSender<WaitingRequest>);
 
-impl PartialEq for CheckpointSender {
-    fn eq(&self, other: &CheckpointSender) -> bool {
-        self.0.same_channel(&other.0)
-    }
-}
-
-impl Eq for CheckpointSender {}
-
 /// The requests that one connection has sent to a checkpoint.
 #[derive(Default)]
 pub(super) struct StoppedRequests {

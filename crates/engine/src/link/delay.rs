@@ -4,10 +4,9 @@
 use std::time::Duration;
 
 use domain::action::Direction;
-use serde::{Deserialize, Serialize};
 
 /// How long a link delays bytes before forwarding them. The default is no delay.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Delay {
     /// The fixed part of the delay, in milliseconds.
     pub ms: u64,

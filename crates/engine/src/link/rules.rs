@@ -1,13 +1,12 @@
 //! The faults in force on a link, as plain values that can be combined. This module does no I/O and reads no clock.
 
 use domain::action::Direction;
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::checkpoint::CheckpointSender;
 use super::delay::Delay;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default)]
 pub struct LinkRules {
     /// Whether the network is partitioned: the link reads neither socket, so bytes and FIN wait in the kernel.
     pub cut: bool,
@@ -15,28 +14,22 @@ pub struct LinkRules {
     pub hold: HeldDirections,
     /// The number of the adapters' request at which the hold begins, as the link's `RequestCounter` counts. `None`: it
     /// begins at the first request that may write.
-    #[serde(skip)]
     pub(super) first_held_request: Option<u64>,
     /// The delay for bytes that are read from now on.
     pub delay: Delay,
     /// Whether all bytes pass at once for the time being, also those that are already delayed.
-    #[serde(skip)]
     pub(super) is_delay_lifted: bool,
-    #[serde(skip)]
     pub(super) reply_loss: Option<ReplyLoss>,
     /// Where the requests on the adapter port wait, as long as the checkpoint exists.
-    #[serde(skip)]
     pub(super) checkpoint: Option<CheckpointSender>,
     /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its
     /// value at accept time.
-    #[serde(skip)]
     pub(super) resets: u64,
     /// Whether the link has been removed, which ends all its connections.
-    #[serde(skip)]
     pub(super) closed: bool,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HeldDirections {
     pub requests: bool,
     pub replies: bool,
@@ -47,14 +40,6 @@ pub struct HeldDirections {
 pub(super) struct ReplyLoss {
     pub(super) has_happened: watch::Sender<bool>,
 }
-
-impl PartialEq for ReplyLoss {
-    fn eq(&self, other: &ReplyLoss) -> bool {
-        self.has_happened.same_channel(&other.has_happened)
-    }
-}
-
-impl Eq for ReplyLoss {}
 
 impl HeldDirections {
     pub fn holds(&self, direction: Direction) -> bool {
