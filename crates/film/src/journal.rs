@@ -49,10 +49,6 @@ impl ProgramJournal {
 }
 
 impl Tail {
-    pub fn total(&self) -> usize {
-        self.earlier + self.entries.len()
-    }
-
     /// Adds an entry, and keeps at most `max_entries` of them.
     pub(crate) fn push(&mut self, entry: JournalEntry, max_entries: usize) {
         self.entries.push(entry);

@@ -84,7 +84,6 @@ pub struct CommandLog {
     pub rows: VecDeque<CommandRecord>,
     /// How many commands and effects were sent, including those that are no longer kept.
     pub total: u32,
-    pub unanswered: u32,
 }
 
 impl CommandLog {
@@ -94,11 +93,9 @@ impl CommandLog {
         }
         self.rows.push_back(row);
         self.total += 1;
-        self.unanswered += 1;
     }
 
     fn record_reply(&mut self, is_request: impl Fn(&CommandRecord) -> bool, answer: CommandReply, took_us: u64) {
-        self.unanswered = self.unanswered.saturating_sub(1);
         if let Some(row) = self.rows.iter_mut().rev().find(|row| row.answer.is_none() && is_request(row)) {
             row.answer = Some((answer, took_us));
         }

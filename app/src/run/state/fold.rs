@@ -45,10 +45,8 @@ impl RunProjection {
 
     /// Keeps only what names the run, and its place in the log.
     fn reset_after_undo(&mut self) {
-        let RunProjection { run, title, is_lab, incident, wall_ms, seq, at_us, judge, steps, .. } =
-            std::mem::take(self);
+        let RunProjection { title, is_lab, incident, wall_ms, seq, at_us, judge, steps, .. } = std::mem::take(self);
         *self = RunProjection {
-            run,
             title,
             is_lab,
             incident,
@@ -88,8 +86,7 @@ impl RunProjection {
     fn push_runner_event(&mut self, event: &Event) {
         let at_us = event.at_us;
         match &event.kind {
-            Kind::Began { run, name, tag, title, wall_ms, setup, catalog, is_live, .. } => {
-                self.run.clone_from(run);
+            Kind::Began { name, tag, title, wall_ms, setup, catalog, is_live, .. } => {
                 self.title.clone_from(title);
                 self.incident = Incident::named(name);
                 self.is_lab = tag.is_none() && *is_live == Some(true);

@@ -53,7 +53,6 @@ use tables::StoreTables;
 /// The state of a run as of one event in its log. Times are in microseconds on the server's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunProjection {
-    pub run: String,
     pub title: String,
     /// Whether a learner drove the run in the lab.
     pub is_lab: bool,
@@ -172,11 +171,5 @@ impl RunProjection {
     /// Whether this is a step-by-step run, in which attempts stop at gates.
     pub fn is_gated(&self) -> bool {
         self.setup.gated != Gated::No
-    }
-
-    /// The name of the lock that protects the latest slot of a cron schedule.
-    pub fn lock_of(&self, schedule: &str) -> LockName {
-        let slot = self.slots.get(schedule).zip(self.strategy());
-        slot.map_or_else(|| schedule.to_owned(), |(slot, info)| info.scope.lock_of(slot))
     }
 }

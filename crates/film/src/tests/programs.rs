@@ -75,7 +75,7 @@ fn an_application_shows_its_job_and_its_last_commands() {
     (1..=20).for_each(|ms| traffic(&mut log, ms, "PING", "PONG"));
     log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).strike(61_000, "kill", "A");
     let journal = last(&log).replicas.remove(0).journal;
-    assert_eq!((journal.traffic.entries.len(), journal.traffic.total()), (3, 20));
+    assert_eq!((journal.traffic.entries.len(), journal.traffic.earlier), (3, 17));
     assert_eq!(
         rows(&journal.job),
         [("began tick 00:01", None, 1), ("paid", Some("accepted"), 1), ("crashed here", None, 1)]

@@ -24,8 +24,6 @@ pub struct CommandRow {
     pub params: String,
     /// The formatted reply.
     pub result: String,
-    /// Whether the reply is pending.
-    pub open: bool,
     /// The round-trip time. Empty if the reply is pending.
     pub latency: String,
     /// The state of the lock strategy's state machine when the command was sent.
@@ -60,7 +58,6 @@ fn command_row(row: &CommandRecord) -> CommandRow {
         text: row.text.clone(),
         params: params(&row.params),
         result: row.answer.as_ref().map_or_else(|| "unanswered".to_owned(), |(what, _)| result(what)),
-        open: row.answer.is_none(),
         latency: row.answer.as_ref().map(|(_, took)| words::fine_ms(*took)).unwrap_or_default(),
         machine: domain::strategy::label_in_words(&row.machine),
         task: match row.task {
@@ -68,12 +65,6 @@ fn command_row(row: &CommandRecord) -> CommandRow {
             None => String::new(),
         },
     }
-}
-
-/// A command, followed by the values of its parameters as a comment.
-pub fn command(text: &str, list: &[Param]) -> String {
-    let list = params(list);
-    if list.is_empty() { text.to_owned() } else { format!("{text} -- {list}") }
 }
 
 fn params(params: &[Param]) -> String {

@@ -4,6 +4,6 @@ mod commands;
 mod data_tables;
 mod log;
 
-pub use commands::{CommandRow, command, command_rows, result};
+pub use commands::{CommandRow, command_rows, result};
 pub use data_tables::{DataCell, DataTable, data_tables};
 pub use log::{LogLine, log_line};
