@@ -17,7 +17,7 @@ use crate::ui::{client, reactive};
 const TYPING_PAUSE: Duration = Duration::from_millis(400);
 const RETRY_MS: i32 = 2000;
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct AddressForm {
     pub node: NodeRef<html::Form>,
     /// What the fields hold now.
@@ -39,14 +39,7 @@ pub(crate) struct Submission {
 
 impl AddressForm {
     pub(crate) fn new() -> AddressForm {
-        let form = AddressForm {
-            node: NodeRef::new(),
-            typed: RwSignal::default(),
-            shown: RwSignal::default(),
-            change_count: StoredValue::new(0),
-            typing_timer: StoredValue::new(None),
-            error: RwSignal::new(None),
-        };
+        let form = AddressForm::default();
         Effect::new(move |_| form.node.get().map(|_| untrack(|| form.take_over())));
         form
     }

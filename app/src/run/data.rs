@@ -13,7 +13,7 @@ use super::state::RunProjection;
 use crate::ui::outcome::Chip;
 
 /// The data of a run's page: the run's state and the user's permissions.
-#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunPage {
     pub id: String,
     /// The run's state up to and including event number [`RunProjection::seq`]. The browser receives later events by stream.
@@ -124,17 +124,7 @@ impl RunPage {
         let initial_frame =
             serde_json::to_string(&super::presentation::InitialFrame::of(log, &state, &heading.subject))
                 .unwrap_or_default();
-        RunPage {
-            id,
-            state,
-            live,
-            owner,
-            heading,
-            initial_frame,
-            previous_run: None,
-            has_successor: false,
-            lacks: MissingCapabilities::default(),
-        }
+        RunPage { id, state, live, owner, heading, initial_frame, ..RunPage::default() }
     }
 }
 

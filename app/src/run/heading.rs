@@ -17,7 +17,7 @@ mod read;
 #[cfg(feature = "ssr")]
 mod strikes;
 
-#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunHeading {
     /// The address and the title of the page that the run belongs to.
     pub back_link: (String, String),
@@ -28,9 +28,10 @@ pub struct RunHeading {
     pub advice: Option<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
+#[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub enum Subject {
     /// The lab's own replicas run jobs.
+    #[default]
     Jobs,
     /// They do so in a night of `your-lock`.
     Night(NightFinding),

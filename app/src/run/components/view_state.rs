@@ -26,7 +26,7 @@ use super::drawer::Tab;
 use super::menu::Menu;
 pub(super) use super::stream::StreamStatus;
 use crate::run::data::{MoveHistory, RunPage};
-use crate::run::heading::{RunHeading, Subject};
+use crate::run::heading::Subject;
 use crate::run::presentation::{InitialFrame, OutcomeLine};
 use crate::run::puzzle::PuzzleState;
 use crate::run::state::RunProjection;
@@ -164,22 +164,7 @@ impl ViewState {
 
     /// An empty stage. Its board gives it a run with [`ViewState::replace_run`].
     pub(super) fn of_puzzle(puzzle: PuzzleConnection) -> ViewState {
-        let page = RunPage {
-            id: String::new(),
-            state: RunProjection::default(),
-            live: true,
-            owner: true,
-            heading: RunHeading {
-                back_link: Default::default(),
-                facts: Vec::new(),
-                subject: Subject::Jobs,
-                advice: None,
-            },
-            initial_frame: String::new(),
-            previous_run: None,
-            has_successor: false,
-            lacks: MissingCapabilities::default(),
-        };
+        let page = RunPage { live: true, owner: true, ..RunPage::default() };
         let initial_frame =
             InitialFrame { focus: Focus::Job(String::new()), animation: Animation::default(), outcome_line: None };
         ViewState { puzzle: Some(puzzle), ..ViewState::new(page, initial_frame) }

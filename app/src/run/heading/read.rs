@@ -20,7 +20,7 @@ use crate::ui::words;
 impl RunHeading {
     pub fn of(log: &[Event], run: &RunProjection) -> RunHeading {
         let back_link = log.first().and_then(origin_page).unwrap_or_else(|| pair("/runs", "All runs"));
-        let base = RunHeading { back_link, facts: Vec::new(), subject: Subject::Jobs, advice: None };
+        let base = RunHeading { back_link, ..RunHeading::default() };
         if let Some(night) = log.first().and_then(night_of) {
             return base.with_night(log, run, night);
         }

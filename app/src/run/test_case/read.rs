@@ -19,7 +19,7 @@ pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step
     let settings = course::homework::settings(RunKind::Homework.subject(tag.as_deref())?.split('/').next()?)?;
     let mut reader = StepReader {
         settings,
-        store: StoreTracker::new(settings),
+        store: StoreTracker::default(),
         clock: RunClock::of([first]),
         replicas_in_transaction: BTreeSet::new(),
         replicas_with_uncommitted_rows: BTreeSet::new(),
@@ -56,7 +56,7 @@ impl StepReader {
             step.seq = event.seq;
             self.add_event(&mut step, verb, event);
         }
-        self.store.end_step(&mut step, self.wall_ms(events.last()?));
+        self.store.end_step(&mut step, self.wall_ms(events.last()?), self.settings.endpoint);
         step.store
             .notes
             .extend(self.replicas_with_uncommitted_rows.iter().map(|name| format!("{name} has not committed yet")));
@@ -87,7 +87,7 @@ impl StepReader {
                     step.replica = Some(name.clone());
                 }
             }
-            Kind::Row { table, key, row } => self.store.set_row(table, key, row.as_ref()),
+            Kind::Row { table, key, row } => self.store.set_row(table, key, row.as_ref(), self.settings.replicas),
             Kind::Key { key, value, pttl_ms } => {
                 self.store.set_key(key, value.as_deref(), *pttl_ms, step.replica.as_deref())
             }

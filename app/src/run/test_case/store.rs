@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use course::homework::sql::plain_text;
-use course::homework::test_case::ExerciseSettings;
 use course::homework::trace::relative_time;
 use domain::ids::Endpoint;
 use serde_json::Value;
@@ -14,8 +13,8 @@ use super::{StepKind, StepLine, StoreLane, StoreRecord};
 /// The maximum number of rows or keys beside one step. A step can insert thousands.
 const MAX_RECORDS: usize = 3;
 
+#[derive(Default)]
 pub(super) struct StoreTracker {
-    settings: &'static ExerciseSettings,
     /// Each row or key that has existed, by the number of its latest change.
     records: BTreeMap<usize, StoreRecord>,
     /// The key in `records` for the name of each row or key.
@@ -27,28 +26,13 @@ pub(super) struct StoreTracker {
 }
 
 impl StoreTracker {
-    pub fn new(settings: &'static ExerciseSettings) -> StoreTracker {
-        StoreTracker {
-            settings,
-            records: BTreeMap::new(),
-            latest_change_by_name: BTreeMap::new(),
-            change_count: 0,
-            changes_before_step: 0,
-            token_owners: BTreeMap::new(),
-        }
-    }
-
-    pub fn set_row(&mut self, table: &str, key: &str, row: Option<&BTreeMap<String, Value>>) {
+    pub fn set_row(&mut self, table: &str, key: &str, row: Option<&BTreeMap<String, Value>>, replicas: &[&str]) {
         let columns = row
             .into_iter()
             .flatten()
             .filter(|(name, value)| !value.is_null() && !matches!(name.as_str(), "id" | "name"));
         let fields: Vec<_> = columns.map(|(name, value)| (name.clone(), quoted(&plain_text(value)))).collect();
-        let owner = fields
-            .iter()
-            .map(|(_, value)| value)
-            .find(|value| self.settings.replicas.contains(&value.as_str()))
-            .cloned();
+        let owner = fields.iter().map(|(_, value)| value).find(|value| replicas.contains(&value.as_str())).cloned();
         let name =
             if key.parse::<i64>().is_ok() { format!("{table} with id {key}") } else { format!("{table} “{key}”") };
         self.record_change(name, fields, owner);
@@ -75,8 +59,8 @@ impl StoreTracker {
     }
 
     /// Fills in the step's lane with what was changed last.
-    pub fn end_step(&mut self, step: &mut StepLine, now_ms: i64) {
-        let is_redis = self.settings.endpoint != Endpoint::Postgres;
+    pub fn end_step(&mut self, step: &mut StepLine, now_ms: i64, store: Endpoint) {
+        let is_redis = store != Endpoint::Postgres;
         let to_shown_record = |(number, record): (&usize, &StoreRecord)| {
             let fields = record
                 .fields

@@ -141,12 +141,17 @@ pub enum SkipKind {
     InRetry,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 pub enum StopReason {
+    #[strum(to_string = "its lease is over")]
     LeaseOver,
+    #[strum(to_string = "its time is up")]
     TimeUp,
+    #[strum(to_string = "it has lost the lock")]
     LockLost,
+    #[strum(to_string = "the job fails")]
     JobFails,
+    #[strum(to_string = "cancelled")]
     Cancelled,
 }
 

@@ -381,15 +381,3 @@ impl fmt::Display for StoreName {
         }
     }
 }
-
-impl fmt::Display for StopReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            StopReason::LeaseOver => "its lease is over",
-            StopReason::TimeUp => "its time is up",
-            StopReason::LockLost => "it has lost the lock",
-            StopReason::JobFails => "the job fails",
-            StopReason::Cancelled => "cancelled",
-        })
-    }
-}

@@ -10,7 +10,7 @@ use crate::run::data::RunLine;
 use crate::run::page::short_id;
 use crate::ui::client::http::{self, RequestBody};
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct RunList {
     pub runs: RwSignal<Vec<RunLine>>,
     pub filter: RwSignal<String>,
@@ -26,12 +26,7 @@ struct ImportedRun {
 
 impl RunList {
     pub fn new(runs: Vec<RunLine>) -> RunList {
-        RunList {
-            runs: RwSignal::new(runs),
-            filter: RwSignal::default(),
-            status: RwSignal::new(None),
-            status_line: NodeRef::new(),
-        }
+        RunList { runs: RwSignal::new(runs), ..RunList::default() }
     }
 
     pub fn report(self, text: String) {
