@@ -6,7 +6,6 @@ use film::timeline::Timeline;
 use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
-use wasm_bindgen::JsValue;
 
 use super::divider;
 use crate::matrix::{Position, focus, selection};
@@ -92,8 +91,7 @@ impl GalleryState {
 
     fn select(self, position: Position) {
         self.selected.set(position);
-        let href = self.href(position);
-        _ = window().history().and_then(|history| history.replace_state_with_url(&JsValue::NULL, "", Some(&href)));
+        client::replace_address(&self.href(position));
     }
 
     fn on_click(self, position: Position, event: &MouseEvent) {

@@ -11,7 +11,7 @@ use leptos::task::spawn_local;
 use super::data::{Answer, DraftState, ExerciseData, MAX_DRAFT_BYTES, ReplacedLine, SavedDraft};
 use super::form_answer::FormAnswer;
 use crate::ui::client::http::{self, Notice, RequestBody};
-use crate::ui::client::sleep;
+use crate::ui::client::{local_storage, sleep};
 
 const SAVE_DELAY_MS: i32 = 500;
 const RETRY_MS: i32 = 2000;
@@ -128,7 +128,7 @@ impl Draft {
 
     /// Makes the browser's other tabs refresh.
     pub fn notify_other_tabs() {
-        _ = storage().map(|storage| storage.set_item("homework-changed", &js_sys::Date::now().to_string()));
+        _ = local_storage().map(|storage| storage.set_item("homework-changed", &js_sys::Date::now().to_string()));
     }
 
     /// Sends one request at a time, so that an older text cannot overtake a newer one.
@@ -172,7 +172,7 @@ impl Draft {
             };
             // Its page may still be open, and have a newer text by now.
             if is_handed_over && stored(&key) == Some(body) {
-                _ = storage().map(|storage| storage.remove_item(&key));
+                _ = local_storage().map(|storage| storage.remove_item(&key));
             }
         }
         self.state.write_value().left_over.remove(0);
@@ -255,7 +255,7 @@ impl Draft {
     /// Makes the storage hold the text exactly while the server lacks it.
     fn update_copy(self) {
         let (key, is_unsaved) = self.state.with_value(|state| (state.key.clone(), state.is_unsaved));
-        let Some(storage) = storage().filter(|_| !key.is_empty()) else { return };
+        let Some(storage) = local_storage().filter(|_| !key.is_empty()) else { return };
         if !is_unsaved {
             _ = storage.remove_item(&key);
         } else {
@@ -280,16 +280,11 @@ fn long_answer(body: &str) -> Option<(Answer, i64)> {
     Some((Answer { text, form }, fields.get("revision")?.parse().ok()?))
 }
 
-/// Returns the browser's local storage, or `None` if it is disabled.
-fn storage() -> Option<web_sys::Storage> {
-    window().local_storage().ok()?
-}
-
 fn stored(key: &str) -> Option<String> {
-    storage()?.get_item(key).ok()?
+    local_storage()?.get_item(key).ok()?
 }
 
 fn stored_keys() -> Vec<String> {
-    let Some(storage) = storage() else { return Vec::new() };
+    let Some(storage) = local_storage() else { return Vec::new() };
     (0..storage.length().unwrap_or(0)).filter_map(|index| storage.key(index).ok()?).collect()
 }

@@ -3,14 +3,13 @@
 use domain::strategy::your_lock::Script;
 use leptos::prelude::*;
 use leptos::task::{spawn_local, tick};
-use wasm_bindgen::JsCast;
 
 use super::data::{ExerciseData, ExerciseResults, ExerciseSpec, Grading};
 use super::draft::Draft;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, RequestBody};
-use crate::ui::client::{is_narrow, reveal, sleep};
+use crate::ui::client::{self, is_narrow, reveal, sleep};
 use crate::ui::memo;
 
 const POLL_MS: i32 = 200;
@@ -215,10 +214,8 @@ impl ExerciseSession {
 
 /// `script` is the one to blame, if the answer has several.
 fn focus_result(script: Option<Script>) {
-    if let Some(result) = document().get_element_by_id("h-result") {
-        let options = web_sys::FocusOptions::new();
-        options.set_prevent_scroll(true);
-        _ = result.unchecked_into::<web_sys::HtmlElement>().focus_with_options(&options);
+    if let Some(result) = client::element("#h-result") {
+        client::focus_without_scrolling(&result);
         // Each of these is more important than the one before, and scrolls only as far as it needs to.
         let failed_night = "#h-report:not(:has(.res-b)) + .lock-nights .selected";
         for part in ["#h-result", "#h-report", "#h-interrupted", failed_night, ".seventh [role=radiogroup]"] {

@@ -3,9 +3,10 @@
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
-use web_sys::{FocusOptions, HtmlElement};
+use web_sys::HtmlElement;
 
 use super::{MatrixPage, Position};
+use crate::ui::client;
 
 /// The direction of an arrow key in a grid, as (rows, columns).
 pub(crate) fn arrow_step(event: &KeyboardEvent) -> Option<(isize, isize)> {
@@ -53,9 +54,7 @@ impl SavedFocus {
     pub fn restore(self) {
         let target = if self.element.is_connected() { Some(self.element) } else { element_by_id(&self.fallback_id) };
         if let Some(target) = target {
-            let options = FocusOptions::new();
-            options.set_prevent_scroll(true);
-            _ = target.focus_with_options(&options);
+            client::focus_without_scrolling(&target);
         }
     }
 }

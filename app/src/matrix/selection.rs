@@ -2,7 +2,6 @@
 
 use leptos::html::Section;
 use leptos::prelude::*;
-use wasm_bindgen::JsCast;
 use web_sys::HtmlElement;
 
 use crate::ui::client;
@@ -15,9 +14,9 @@ pub(crate) fn keep_above_bar() -> NodeRef<Section> {
     Effect::new(move |previous_run: Option<Option<f64>>| {
         size.track();
         let bar_rect = bar.get()?.get_bounding_client_rect();
-        let grid = element(".og-box")?;
+        let grid = client::element(".og-box")?;
         _ = HtmlElement::style(&grid).set_property("--bar-height", &format!("{}px", bar_rect.height() as i32));
-        if let Some((previous_height, cell)) = previous_run.flatten().zip(element(SELECTED_CELL)) {
+        if let Some((previous_height, cell)) = previous_run.flatten().zip(client::element(SELECTED_CELL)) {
             let cell_rect = cell.get_bounding_client_rect();
             let visible_bottom = grid.get_bounding_client_rect().bottom().min(bar_rect.top());
             let growth = bar_rect.height() - previous_height;
@@ -30,8 +29,4 @@ pub(crate) fn keep_above_bar() -> NodeRef<Section> {
         Some(bar_rect.height())
     });
     bar
-}
-
-fn element(selector: &str) -> Option<HtmlElement> {
-    document().query_selector(selector).ok()??.dyn_into().ok()
 }

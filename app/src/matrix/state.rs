@@ -2,11 +2,11 @@
 
 use leptos::prelude::*;
 use leptos::task::spawn_local;
-use wasm_bindgen::JsValue;
 
 use super::focus::SavedFocus;
 use super::{CellName, MatrixPage, MatrixQuery};
 use crate::ui::client::http::{self, Fields, Notice, RequestBody};
+use crate::ui::client::push_address;
 use crate::ui::memo;
 
 /// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
@@ -109,8 +109,4 @@ impl MatrixState {
             focus.restore();
         }
     }
-}
-
-fn push_address(href: &str) {
-    _ = window().history().and_then(|history| history.push_state_with_url(&JsValue::NULL, "", Some(href)));
 }

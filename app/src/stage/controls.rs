@@ -5,6 +5,7 @@ use wasm_bindgen::JsCast;
 
 use super::ViewChoice;
 use super::player::{AnimationPlayer, PlayMode};
+use crate::ui::client;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
@@ -115,8 +116,8 @@ pub(crate) fn press_by_digit(buttons: &'static str) {
         let Some(number) = event.key().parse::<u8>().ok().filter(|_| is_shortcut(&event) && !event.repeat()) else {
             return;
         };
-        if let Ok(Some(button)) = document().query_selector(&format!(":is({buttons}):nth-of-type({number})")) {
-            button.unchecked_into::<web_sys::HtmlElement>().click();
+        if let Some(button) = client::element(&format!(":is({buttons}):nth-of-type({number})")) {
+            button.click();
             event.prevent_default();
         }
     };

@@ -3,7 +3,6 @@
 
 use leptos::prelude::*;
 use leptos::task::spawn_local;
-use wasm_bindgen::JsCast;
 
 use super::answer::{answer_form, errors};
 use super::{columns, heading, number_mark};
@@ -12,7 +11,7 @@ use crate::homework::form_answer::FormAnswer;
 use crate::homework::session::ExerciseSession;
 use crate::run::components::board::{BoardHooks, board};
 use crate::run::puzzle::PuzzleState;
-use crate::ui::{reactive, rebuilt};
+use crate::ui::{client, reactive, rebuilt};
 
 pub(super) fn page(session: ExerciseSession, parts: Vec<StagePart>, question: SelectField) -> AnyView {
     let first_unplayed_part =
@@ -69,9 +68,7 @@ fn tab(
 /// Opens a tab and focuses it, because the button that was pressed disappears with the previous tab.
 fn open_and_focus_tab(open_tab: RwSignal<usize>, index: usize) {
     open_tab.set(index);
-    if let Some(tab) = document().get_element_by_id(&format!("h-part-{index}")) {
-        _ = tab.unchecked_into::<web_sys::HtmlElement>().focus();
-    }
+    client::focus(&format!("#h-part-{index}"));
 }
 
 fn puzzle_board(session: ExerciseSession, open_tab: RwSignal<usize>, part: &StagePart) -> AnyView {

@@ -3,7 +3,6 @@
 
 use film::Tally;
 use leptos::prelude::*;
-use wasm_bindgen::JsCast;
 
 use super::data::{CodeLine, FinaleMainPage, FixStatus, GoalLine, NightLine, QuestionLine, SwitchLine};
 use super::{IN_EFFECT_PATH, NEW_JOB_PATH, NUMBER, PATH, chip, poll};
@@ -11,7 +10,7 @@ use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::press_by_digit;
 use crate::stage::remote::Remote;
 use crate::ui::icons::Icon;
-use crate::ui::{highlight, memo, outcome, reactive, with_code};
+use crate::ui::{client, highlight, memo, outcome, reactive, with_code};
 
 /// The failure matrix, with a bank that checks idempotency keys.
 const MATRIX_WITH_KEY: &str = "/matrix?guard=unique-slot";
@@ -50,17 +49,6 @@ fn is_fixed(page: PageSignal) -> bool {
     page.read().goal.is_reached && page.read().goal.is_last
 }
 
-/// "Next goal" and the answers disappear when they are pressed, so what follows them takes the focus.
-fn focus(id: &str) {
-    if let Some(element) = document().get_element_by_id(id) {
-        _ = element.unchecked_into::<web_sys::HtmlElement>().focus();
-    }
-}
-
-fn focus_soon(id: &'static str) {
-    request_animation_frame(move || focus(id));
-}
-
 fn goal(page: PageSignal) -> AnyView {
     let count = page.read_untracked().nights.len();
     let goal = memo(move || page.read().goal.clone());
@@ -89,9 +77,11 @@ fn goal(page: PageSignal) -> AnyView {
 fn switches(page: PageSignal) -> AnyView {
     let count = page.read_untracked().switches.len();
     let open_question = memo(move || page.read().question.clone());
+    // "Next goal" and the answers disappear when they are pressed, so what follows them takes the focus.
+    let focus_soon = |selector: &'static str| request_animation_frame(move || client::focus(selector));
     Effect::watch(
         move || open_question.get(),
-        |open_question, _, _| focus_soon(if open_question.is_some() { "fix-asks" } else { "fix-said" }),
+        move |open, _, _| focus_soon(if open.is_some() { "#fix-asks" } else { "#fix-said" }),
         false,
     );
     let all = (0..count).map(|index| {
@@ -151,8 +141,7 @@ fn source_panel(page: PageSignal) -> AnyView {
 
 /// In a low window the listing scrolls. This leaves the page where it is.
 fn scroll_to_change() {
-    let find = |selector| document().query_selector(selector).ok().flatten();
-    let Some((listing, line)) = find(".fix-code").zip(find(".fix-code .fix-new")) else { return };
+    let Some((listing, line)) = client::element(".fix-code").zip(client::element(".fix-code .fix-new")) else { return };
     let listing_rect = listing.get_bounding_client_rect();
     listing.scroll_by_with_x_and_y(
         0.0,
@@ -263,7 +252,7 @@ fn action_buttons(page: PageSignal) -> AnyView {
             <button class=again_class name="ask" value="again" hidden=move || !is_not(FixStatus::Running)>"Run again"</button>
             <button class="btn" name="ask" value="hint" hidden=needs_no_help aria-disabled=has_no_hint>"Hint"</button>
             <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show_me_label)}</button>
-            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next_goal() on:click=|_| focus("fix-goal")>
+            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next_goal() on:click=|_| client::focus("#fix-goal")>
                 "Next goal"<Icon name="arrow" />
             </button>
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>

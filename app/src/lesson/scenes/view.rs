@@ -28,7 +28,6 @@ mod test_code;
 mod test_form;
 
 use leptos::prelude::*;
-use wasm_bindgen::JsValue;
 
 use super::data::ScenePage;
 use super::state::{ScenePhase, SceneState};
@@ -90,18 +89,11 @@ fn sync_scene_with_address(state: SceneState) {
             return previous_scene;
         }
         let scene_in_address = client::query_parameter("scene");
-        if current_scene != previous_scene
-            && scene_in_address.as_ref() != Some(&current_scene)
-            && let Ok(history) = window().history()
-        {
+        if current_scene != previous_scene && scene_in_address.as_ref() != Some(&current_scene) {
             if scene_in_address.is_none() {
-                _ = history.replace_state_with_url(
-                    &JsValue::NULL,
-                    "",
-                    Some(&format!("?scene={previous_scene}{route}")),
-                );
+                client::replace_address(&format!("?scene={previous_scene}{route}"));
             }
-            _ = history.push_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={current_scene}{route}")));
+            client::push_address(&format!("?scene={current_scene}{route}"));
         }
         current_scene
     });

@@ -22,9 +22,14 @@ pub(crate) async fn sleep(ms: i32) {
     _ = wasm_bindgen_futures::JsFuture::from(timer).await;
 }
 
+/// The first element that matches a CSS selector. An element of a drawing has the same methods for focus and position.
+pub(crate) fn element(selector: &str) -> Option<web_sys::HtmlElement> {
+    document().query_selector(selector).ok()?.map(wasm_bindgen::JsCast::unchecked_into)
+}
+
 /// Scrolls just far enough to show the first element that matches a CSS selector.
 pub(crate) fn reveal(selector: &str) {
-    if let Ok(Some(element)) = document().query_selector(selector) {
+    if let Some(element) = element(selector) {
         let options = web_sys::ScrollIntoViewOptions::new();
         options.set_block(web_sys::ScrollLogicalPosition::Nearest);
         element.scroll_into_view_with_scroll_into_view_options(&options);
@@ -86,10 +91,18 @@ pub(crate) fn push_address(address: &str) {
 
 /// Moves the focus to the first match.
 pub(crate) fn focus(selector: &str) {
-    if let Ok(Some(element)) = document().query_selector(selector) {
-        // An element of a drawing has the same method.
-        _ = wasm_bindgen::JsCast::unchecked_into::<web_sys::HtmlElement>(element).focus();
-    }
+    _ = element(selector).map(|element| element.focus());
+}
+
+pub(crate) fn focus_without_scrolling(element: &web_sys::HtmlElement) {
+    let options = web_sys::FocusOptions::new();
+    options.set_prevent_scroll(true);
+    _ = element.focus_with_options(&options);
+}
+
+/// Returns `None` if the browser blocks local storage. In that case, a reload loses the drafts.
+pub(crate) fn local_storage() -> Option<web_sys::Storage> {
+    window().local_storage().ok()?
 }
 
 /// Browsers offer the clipboard only on localhost and over HTTPS.

@@ -11,7 +11,7 @@ use crate::stage::controls::press_by_digit;
 use crate::stage::player::PlayMode;
 use crate::stage::run_status::RunStatus;
 use crate::ui::client::is_narrow;
-use crate::ui::{memo, reactive, rebuilt};
+use crate::ui::{client, memo, reactive, rebuilt};
 
 #[component]
 pub(super) fn Dock() -> impl IntoView {
@@ -44,9 +44,7 @@ fn move_focus(dock: web_sys::HtmlElement, phase: ScenePhase, is_page_new: bool) 
         return;
     }
 
-    let options = web_sys::FocusOptions::new();
-    options.set_prevent_scroll(true);
-    _ = dock.focus_with_options(&options);
+    client::focus_without_scrolling(&dock);
     match phase {
         _ if is_page_new => {}
         ScenePhase::Stopped | ScenePhase::Done | ScenePhase::Retry => reveal(dock.into()),

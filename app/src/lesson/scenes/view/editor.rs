@@ -6,6 +6,7 @@ use leptos::prelude::*;
 use super::controls::{MAIN_BUTTON, QUIET_BUTTON, submit};
 use crate::lesson::scenes::data::{EditorRun, EditorRunState};
 use crate::lesson::scenes::state::SceneState;
+use crate::ui::client::local_storage;
 use crate::ui::html::escaped;
 use crate::ui::icons::Icon;
 use crate::ui::import::import_button;
@@ -23,7 +24,7 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
     let textarea = NodeRef::<html::Textarea>::new();
     Effect::new(move |_| {
         if let Some((textarea, draft)) =
-            textarea.get().zip(storage().and_then(|storage| storage.get_item(DRAFT_KEY).ok()?))
+            textarea.get().zip(local_storage().and_then(|storage| storage.get_item(DRAFT_KEY).ok()?))
         {
             textarea.set_value(&draft);
         }
@@ -104,11 +105,6 @@ fn expectation((name, expected, observed, holds): (String, String, String, bool)
     view! { <li><Icon name=icon small=true /> {text}</li> }.into_any()
 }
 
-/// Returns `None` if the browser blocks local storage. In that case, a reload loses the draft.
-fn storage() -> Option<web_sys::Storage> {
-    window().local_storage().ok()?
-}
-
 fn save_draft(text: &str) {
-    _ = storage().map(|storage| storage.set_item(DRAFT_KEY, text));
+    _ = local_storage().map(|storage| storage.set_item(DRAFT_KEY, text));
 }

@@ -4,10 +4,11 @@ use leptos::html;
 use leptos::prelude::*;
 use leptos::task::spawn_local;
 use serde::Deserialize;
-use web_sys::{FocusOptions, HtmlInputElement};
+use web_sys::HtmlInputElement;
 
 use crate::run::data::RunLine;
 use crate::run::page::short_id;
+use crate::ui::client;
 use crate::ui::client::http::{self, RequestBody};
 
 #[derive(Clone, Copy, Default)]
@@ -69,16 +70,9 @@ impl RunList {
                 _ => {
                     self.report(format!("Run {name} was deleted."));
                     // Move the focus, because the Delete button is removed along with its row.
-                    self.focus_status_line();
+                    self.status_line.get_untracked().inspect(|line| client::focus_without_scrolling(line));
                 }
             }
         });
-    }
-
-    fn focus_status_line(self) {
-        let Some(line) = self.status_line.get_untracked() else { return };
-        let options = FocusOptions::new();
-        options.set_prevent_scroll(true);
-        _ = line.focus_with_options(&options);
     }
 }

@@ -3,12 +3,11 @@
 use domain::catalog::{Dialect, Misfire, Schedule};
 use leptos::prelude::*;
 use serde_json::{Value, json};
-use wasm_bindgen::JsCast;
 
 use super::{Input, change_catalog};
 use crate::run::components::view_state::view_state;
 use crate::ui::client::http::{self, RequestBody};
-use crate::ui::{memo, reactive};
+use crate::ui::{client, memo, reactive};
 
 /// The texts in the form's fields.
 #[derive(Clone, Copy, Default)]
@@ -66,10 +65,8 @@ pub(super) fn ScheduleForm(editing: RwSignal<Option<Schedule>>) -> impl IntoView
     Effect::new(move |_| {
         draft.fill(editing.get().unwrap_or_else(|| Schedule::new("", "")));
         error.set(None);
-        if !is_new()
-            && let Ok(Some(input)) = document().query_selector("#schedule-form [name=cron]")
-        {
-            _ = input.unchecked_into::<web_sys::HtmlElement>().focus();
+        if !is_new() {
+            client::focus("#schedule-form [name=cron]");
         }
     });
     let submit = move |event: web_sys::SubmitEvent| {
