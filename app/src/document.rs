@@ -13,7 +13,7 @@ use crate::run::components::run_view;
 use crate::run::data::{ComparedRun, MovesPage, QueuePage, RunLine, RunPage};
 use crate::run::page::{self, queue::QueueView, runs::RunsView};
 use crate::ui::frame::{self, IslandRoot};
-use crate::ui::html::Html;
+use crate::ui::html::escaped;
 use crate::ui::missing;
 use crate::ui::problem::{self, PageProblem};
 
@@ -123,14 +123,13 @@ fn shell(page: Page, reload_port: Option<u16>) -> AnyView {
     let (current_link, title, main) = page.nav_title_and_main();
     let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
     // After a child, Leptos writes a comment, which a title would show as text.
-    let mut title_html = Html::new();
-    title_html.text(&title);
+
     view! {
         <!DOCTYPE html>
         <html lang="en" data-page=if is_interactive { "loading" } else { "ready" }>
             <head>
                 {common_head()}
-                <title inner_html=title_html.finish()></title>
+                <title inner_html=escaped(&title)></title>
                 {is_interactive.then(hydration_scripts)}
                 {should_auto_refresh.then(refresh_without_scripts)}
                 {reload_port.map(auto_reload)}

@@ -9,7 +9,7 @@ use crate::run::components::app_result::{AppSentences, AppSummary};
 use crate::run::data::AppResult;
 use crate::timeline;
 use crate::ui::frame::SYMBOLS;
-use crate::ui::html::Html;
+use crate::ui::html::escaped;
 use crate::ui::outcome::Chip;
 use crate::ui::with_code;
 
@@ -51,8 +51,7 @@ pub fn document(page: ReportPage) -> String {
 }
 
 fn shell(page: ReportPage) -> AnyView {
-    let mut title = Html::new();
-    title.text(&format!("Test of {} · Aegis", page.name));
+    let title = escaped(&format!("Test of {} · Aegis", page.name));
 
     view! {
         <!DOCTYPE html>
@@ -61,7 +60,7 @@ fn shell(page: ReportPage) -> AnyView {
                 <meta charset="utf-8" />
                 <meta name="viewport" content="width=device-width, initial-scale=1" />
                 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'" />
-                <title inner_html=title.finish()></title>
+                <title inner_html=title></title>
                 <style inner_html=style()></style>
             </head>
             <body><svg class="defs" aria-hidden="true" inner_html=SYMBOLS></svg>{main(page)}</body>

@@ -69,7 +69,7 @@ impl InFlightMessages {
 
     /// Whether the sender of a message still waits for its reply.
     pub fn is_awaited(&self, message: &WireMessage) -> bool {
-        self.unanswered.values().any(|(_, command)| is_same_link(command, message))
+        self.unanswered.values().any(|(_, command)| command.is_on(&message.replica, message.to))
     }
 
     pub fn forget(&mut self, replica: &str) {
@@ -78,7 +78,7 @@ impl InFlightMessages {
 
     /// Whether a store is about to answer a command.
     pub fn is_reply_due(&self) -> bool {
-        let is_stuck = |message: &WireMessage| self.stuck.iter().any(|stuck| is_same_link(stuck, message));
+        let is_stuck = |message: &WireMessage| self.is_stuck(&message.replica, message.to);
         self.unanswered
             .iter()
             .any(|(key, (_, message))| message.to != Endpoint::Bank && !self.is_lost(key) && !is_stuck(message))
@@ -93,7 +93,7 @@ impl InFlightMessages {
     }
 
     pub fn add_stuck(&mut self, message: WireMessage) {
-        self.stuck.retain(|stuck| !is_same_link(stuck, &message));
+        self.stuck.retain(|stuck| !stuck.is_on(&message.replica, message.to));
         self.stuck.push(WireMessage { is_stuck: true, ..message });
     }
 
@@ -136,8 +136,4 @@ pub(crate) fn blocks(faults: &[Fault], replica: &str, to: Endpoint, travel_direc
 fn is_blocked(message: &WireMessage, faults: &[Fault]) -> bool {
     let travel_direction = if message.reply.is_some() { Direction::Reply } else { Direction::Request };
     blocks(faults, &message.replica, message.to, travel_direction)
-}
-
-fn is_same_link(one: &WireMessage, other: &WireMessage) -> bool {
-    one.replica == other.replica && one.to == other.to
 }

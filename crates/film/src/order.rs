@@ -64,12 +64,10 @@ fn move_readings_before_replies(timed: &mut [(u64, &Event)]) {
 /// Moves each decision of the bank right behind its payment, and each audit row right behind the end of its attempt.
 fn move_results_behind_causes(timed: &mut [(u64, &Event)]) {
     for index in 0..timed.len() {
-        if let Some(sent_index) = undisturbed_payment_index(&timed[..=index]) {
-            timed[index].0 = timed[sent_index].0;
-            timed[sent_index + 1..=index].rotate_right(1);
-        } else if let Some(end_index) = audited_attempt_end_index(&timed[..=index]) {
-            timed[index].0 = timed[end_index].0;
-            timed[end_index + 1..=index].rotate_right(1);
+        let so_far = &timed[..=index];
+        if let Some(cause_index) = undisturbed_payment_index(so_far).or_else(|| audited_attempt_end_index(so_far)) {
+            timed[index].0 = timed[cause_index].0;
+            timed[cause_index + 1..=index].rotate_right(1);
         }
     }
 }

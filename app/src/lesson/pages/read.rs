@@ -49,14 +49,9 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (StepText
         parser.problems.push("the first line must be `# Title`".to_owned());
         title
     });
-    let (quoted, rest): (Vec<&str>, Vec<&str>) = {
-        let mut lines = rest.lines().skip_while(|line| line.is_empty()).peekable();
-        let mut quoted = Vec::new();
-        while let Some(line) = lines.next_if(|line| line.starts_with('>')) {
-            quoted.push(line.trim_start_matches('>').trim());
-        }
-        (quoted, lines.collect())
-    };
+    let lines: Vec<&str> = rest.lines().skip_while(|line| line.is_empty()).collect();
+    let (quoted, rest) = lines.split_at(lines.iter().take_while(|line| line.starts_with('>')).count());
+    let quoted: Vec<&str> = quoted.iter().map(|line| line.trim_start_matches('>').trim()).collect();
     if quoted.is_empty() {
         parser.problems.push("the title must be followed by a subtitle, as `> …`".to_owned());
     }
@@ -68,7 +63,7 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (StepText
         title: exercise.title.to_owned(),
         minutes: exercise.minutes,
     }));
-    parser.parse_blocks(step, &rest);
+    parser.parse_blocks(step, rest);
     (parser.text, parser.problems)
 }
 

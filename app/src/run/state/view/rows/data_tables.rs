@@ -1,6 +1,7 @@
 //! Formats the reported database rows, Redis keys and side effects as tables for the drawer.
 
 use domain::event::EffectAnswer;
+use domain::ids::Slot;
 use domain::machine::Outcome;
 use serde_json::Value;
 
@@ -116,18 +117,28 @@ fn value_words(value: &Value) -> String {
     }
 }
 
+fn is_wanted(schedule: Option<&str>, slot: &Slot) -> bool {
+    schedule.is_none_or(|schedule| slot.schedule == schedule)
+}
+
+fn tick_cells(run: &RunProjection, slot: &Slot, replica: &str) -> Vec<DataCell> {
+    vec![text_cell(words::tick(run.clock(), slot)), text_cell(&slot.schedule), replica_cell(replica)]
+}
+
+fn result_cells(epoch: Option<u64>, text: String, is_violation: bool) -> [DataCell; 2] {
+    let token = number_cell(epoch.map_or("–".to_owned(), |epoch| epoch.to_string()));
+    [token, DataCell { text, is_violation, ..DataCell::default() }]
+}
+
+/// The heads above [`tick_cells`] and [`result_cells`].
+fn result_heads(last: &str) -> Vec<(String, bool)> {
+    let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), (last, false)];
+    heads.map(|(head, is_number)| (head.to_owned(), is_number)).to_vec()
+}
+
 fn done_marks(run: &RunProjection, schedule: Option<&str>) -> DataTable {
-    let marks = run.recent.done_marks.iter().rev();
-    let rows = marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(MAX_ROWS).map(
-        |mark| {
-            let cells = vec![
-                text_cell(words::tick(run.clock(), &mark.slot)),
-                text_cell(mark.slot.schedule.clone()),
-                replica_cell(&mark.replica),
-            ];
-            (mark.seq == run.seq, cells)
-        },
-    );
+    let marks = run.recent.done_marks.iter().rev().filter(|mark| is_wanted(schedule, &mark.slot));
+    let rows = marks.take(MAX_ROWS).map(|mark| (mark.seq == run.seq, tick_cells(run, &mark.slot, &mark.replica)));
     DataTable {
         store: "job".to_owned(),
         table: "done marks, newest first".to_owned(),
@@ -138,61 +149,35 @@ fn done_marks(run: &RunProjection, schedule: Option<&str>) -> DataTable {
 
 fn audit(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let audit = &run.tables.audit;
-    let rows = audit
-        .iter()
-        .rev()
-        .filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule))
-        .take(MAX_ROWS)
-        .map(|row| {
-            let is_duplicate = row.outcome == Outcome::Executed
-                && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count()
-                    > 1;
-            let outcome = DataCell {
-                text: row.outcome.name().to_ascii_uppercase(),
-                is_violation: is_duplicate,
-                ..DataCell::default()
-            };
-            let cells = vec![
-                text_cell(words::tick(run.clock(), &row.slot)),
-                text_cell(row.slot.schedule.clone()),
-                replica_cell(&row.attempt.replica),
-                number_cell(row.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
-                outcome,
-            ];
-            (row.seq == run.seq, cells)
-        });
-    let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("outcome", false)];
+    let rows = audit.iter().rev().filter(|row| is_wanted(schedule, &row.slot)).take(MAX_ROWS).map(|row| {
+        let is_duplicate = row.outcome == Outcome::Executed
+            && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count() > 1;
+        let mut cells = tick_cells(run, &row.slot, &row.attempt.replica);
+        cells.extend(result_cells(row.epoch, row.outcome.name().to_ascii_uppercase(), is_duplicate));
+        (row.seq == run.seq, cells)
+    });
     DataTable {
         store: "postgres".to_owned(),
         table: "audit, newest first".to_owned(),
-        heads: heads.map(|(head, is_number)| (head.to_owned(), is_number)).to_vec(),
+        heads: result_heads("outcome"),
         rows: rows.collect(),
     }
 }
 
 fn settlements(run: &RunProjection, schedule: Option<&str>) -> DataTable {
-    let effects = run.recent.effects.iter().rev();
-    let rows = effects
-        .filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule))
-        .take(MAX_ROWS)
-        .map(|effect| {
-            let is_duplicate = effect.nth > 1 && effect.answer == EffectAnswer::Accepted;
-            let result = words::answer(&effect.answer);
-            let result = if is_duplicate { format!("{result}, {}×", effect.nth) } else { result };
-            let cells = vec![
-                text_cell(words::tick(run.clock(), &effect.slot)),
-                text_cell(effect.slot.schedule.clone()),
-                replica_cell(&effect.attempt.replica),
-                number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
-                DataCell { text: result, is_violation: is_duplicate, ..DataCell::default() },
-            ];
-            (effect.seq == run.seq, cells)
-        });
-    let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("result", false)];
+    let effects = run.recent.effects.iter().rev().filter(|effect| is_wanted(schedule, &effect.slot));
+    let rows = effects.take(MAX_ROWS).map(|effect| {
+        let is_duplicate = effect.nth > 1 && effect.answer == EffectAnswer::Accepted;
+        let result = words::answer(&effect.answer);
+        let result = if is_duplicate { format!("{result}, {}×", effect.nth) } else { result };
+        let mut cells = tick_cells(run, &effect.slot, &effect.attempt.replica);
+        cells.extend(result_cells(effect.epoch, result, is_duplicate));
+        (effect.seq == run.seq, cells)
+    });
     DataTable {
         store: run.setup.sink.to_string(),
         table: "payments, newest first".to_owned(),
-        heads: heads.map(|(head, is_number)| (head.to_owned(), is_number)).to_vec(),
+        heads: result_heads("result"),
         rows: rows.collect(),
     }
 }
