@@ -82,32 +82,18 @@ fn progress(Grading { running, done, total, is_reducing, place, .. }: Grading) -
 }
 
 fn report(session: ExerciseSession, report: SubmissionReport) -> AnyView {
-    let SubmissionReport {
-        kind,
-        name,
-        headline,
-        context,
-        message,
-        notes,
-        counterexample,
-        links,
-        cases,
-        text,
-        nights,
-        proved_html,
-        stories,
-        ..
-    } = report;
+    let kind = report.kind;
     let (class, icon, kind_name) = label(kind);
     let warning = "This result is for an earlier version of your answer. Grade again to check your changes.";
     let outdated =
         move || session.is_outdated.get().then(|| view! { <p class="res-old"><Icon name="clock" />{warning}</p> });
-    let notes = notes.iter().map(|note| view! { <p class="ink2">{with_code(note)}</p> }).collect_view();
+    let notes = report.notes.iter().map(|note| view! { <p class="ink2">{with_code(note)}</p> }).collect_view();
     let button = if kind == ResultKind::Passed { "btn btn-main" } else { "btn" };
-    let links = links.into_iter().map(|(href, text)| view! { <a class=button href=href>{text}</a> }).collect_view();
+    let links =
+        report.links.into_iter().map(|(href, text)| view! { <a class=button href=href>{text}</a> }).collect_view();
     let footer = view! { <footer class="res-f">{links}</footer> }.into_any();
-    let ending = match proved_html {
-        Some(proved) => super::nights::ungraded(&nights, proved, footer),
+    let ending = match report.proved_html {
+        Some(proved) => super::nights::ungraded(&report.nights, proved, footer),
         None => footer,
     };
     view! {
@@ -115,13 +101,13 @@ fn report(session: ExerciseSession, report: SubmissionReport) -> AnyView {
             {reactive(outdated)}
             <header class="res-h">
                 <span class=class><Icon name=icon />{kind_name}</span>
-                <p><b class="b">{with_code(&headline)}</b>" "<span class="ink2">{context}</span></p>
-                <span class="muted num nw hide-s">{name}</span>
+                <p><b class="b">{with_code(&report.headline)}</b>" "<span class="ink2">{report.context}</span></p>
+                <span class="muted num nw hide-s">{report.name}</span>
             </header>
-            {counterexample.filter(|_| stories.is_empty()).map(failure)}
-            <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
+            {report.counterexample.filter(|_| report.stories.is_empty()).map(failure)}
+            <div class="res-m">{report.message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
             {ending}
-            {super::cases::viewer(session, text, cases)}
+            {super::cases::viewer(session, report.text, report.cases)}
         </section>
     }
     .into_any()

@@ -86,7 +86,7 @@ fn puzzle_board(session: ExerciseSession, open_tab: RwSignal<usize>, part: &Stag
     view! {
         <div class="hw-board">
             <p class="bad" role="alert">{reactive(move || errors(session))}</p>
-            {board(&part.puzzle, BoardHooks { intro: None, on_solved: Some(on_solved), next_button: Some(continue_button) })}
+            {board(&part.puzzle, BoardHooks { intro: None, on_solved, next_button: continue_button })}
         </div>
     }
     .into_any()

@@ -15,11 +15,8 @@ pub(super) fn main(page: ScenePage) -> AnyView {
     let mut classes = vec!["lesson"];
     classes.extend(step.iter().flat_map(|step| step.stage).map(|option| class_of(*option)));
     let class = classes.join(" ");
-    view! { <main id="main" class=class data-step=number>{scenes(page)} {terms}</main> }.into_any()
-}
-
-fn scenes(page: ScenePage) -> AnyView {
-    view! { <IslandRoot id="scenes"><Scenes page /></IslandRoot> }.into_any()
+    let scenes = view! { <IslandRoot id="scenes"><Scenes page /></IslandRoot> }.into_any();
+    view! { <main id="main" class=class data-step=number>{scenes} {terms}</main> }.into_any()
 }
 
 fn class_of(option: StageOption) -> &'static str {

@@ -18,14 +18,14 @@ use crate::timeline::{TimelineControl, below_stage};
 use crate::ui::{memo, rebuilt};
 
 /// How the page around a board takes part.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 pub(crate) struct BoardHooks {
     /// Draws the story that stands beside the goal.
     pub intro: Option<Callback<(), AnyView>>,
     /// Called when the stage shows a run that has reached the goal. The progress is stored by then.
-    pub on_solved: Option<Callback<PuzzleState>>,
+    pub on_solved: Callback<PuzzleState>,
     /// Draws the button that leads on from a finished puzzle.
-    pub next_button: Option<Callback<(), AnyView>>,
+    pub next_button: Callback<(), AnyView>,
 }
 
 pub(crate) fn board(puzzle_id: &str, hooks: BoardHooks) -> AnyView {
@@ -90,8 +90,8 @@ fn connect(board: PuzzleBoard, hooks: BoardHooks) {
     });
     let is_solved = memo(move || board.shown.read().is_won());
     Effect::new(move |_| {
-        if let Some(on_solved) = hooks.on_solved.filter(|_| is_solved.get()) {
-            untrack(|| on_solved.run(board.shown.get()));
+        if is_solved.get() {
+            untrack(|| hooks.on_solved.run(board.shown.get()));
         }
     });
     let key_listener = window_event_listener(leptos::ev::keydown, move |event| {

@@ -42,7 +42,7 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
             {reactive(move || {
                 state.notice
                     .get()
-                    .map(|Notice { title, detail }| alert_notice("oct", title, detail, Some(Box::new(move || state.notice.set(None)))))
+                    .map(|Notice { title, detail }| alert_notice(title, detail, Some(Box::new(move || state.notice.set(None)))))
             })}
             {reactive(move || previous_run.get().map(|run| new_run_notice(run, previous_run)))}
             {reactive(move || {
@@ -51,7 +51,7 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
                     .filter(|(seq, _)| *seq > dismissed_problem_seq.get() && state.notice.read().is_none())
                     .map(|(seq, problem)| {
                         let title = words::blame_heading(problem.whose).to_owned();
-                        alert_notice("oct", title, problem.text, Some(Box::new(move || dismissed_problem_seq.set(seq))))
+                        alert_notice(title, problem.text, Some(Box::new(move || dismissed_problem_seq.set(seq))))
                     })
             })}
             {reactive(move || {
@@ -59,7 +59,7 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
                     .then(|| {
                         let title = "The connection to the lab was lost".to_owned();
                         let detail = "Reconnecting. If this message stays, reload the page.";
-                        alert_notice("oct", title, detail.to_owned(), None)
+                        alert_notice(title, detail.to_owned(), None)
                     })
             })}
             {reactive(move || end_reason.get().filter(|_| shows_end_notice.get()).and_then(|reason| end_notice(state, reason, shows_end_notice)))}
@@ -212,25 +212,14 @@ fn PauseNotice() -> impl IntoView {
     .into_any()
 }
 
-fn alert_notice(
-    icon: &'static str,
-    title: String,
-    detail: String,
-    close: Option<Box<dyn Fn() + Send + Sync>>,
-) -> AnyView {
+fn alert_notice(title: String, detail: String, close: Option<Box<dyn Fn() + Send + Sync>>) -> AnyView {
+    let close = close.map(|close| view! { <button class="btn btn-s" on:click=move |_| close()>"Close"</button> });
     view! {
         <div class="msg-b" role="alert">
-            <Icon name=icon />
+            <Icon name="oct" />
             <p class="b">{title}</p>
             <p>{detail}</p>
-            {close
-                .map(|close| {
-                    view! {
-                        <button class="btn btn-s" on:click=move |_| close()>
-                            "Close"
-                        </button>
-                    }
-                })}
+            {close}
         </div>
     }
     .into_any()

@@ -13,8 +13,8 @@ pub(super) fn puzzle(state: SceneState, id: &str) -> AnyView {
     let story = state.scene(|scene| prose(&scene.html));
     let hooks = BoardHooks {
         intro: Some(Callback::new(move |()| untrack(|| intro(state)))),
-        on_solved: Some(Callback::new(move |_| state.remote.refresh())),
-        next_button: Some(Callback::new(move |()| onward.into_any())),
+        on_solved: Callback::new(move |_| state.remote.refresh()),
+        next_button: Callback::new(move |()| onward.into_any()),
     };
     view! { <div class="puzzle"><div class="without-scripts">{story}</div>{state.remote.alert()}{board(id, hooks)}</div> }.into_any()
 }

@@ -83,9 +83,7 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
         let address = move || format!("/runs/{}?tab=commands", board.stage.id.get());
         view! { <a class="btn btn-quiet" href=address target="_blank">"See the real commands"</a> }.into_any()
     };
-    let next_button = move || {
-        view! { <div class="pz-onward">{hooks.next_button.map(|next_button| next_button.run(()))}</div> }.into_any()
-    };
+    let next_button = move || view! { <div class="pz-onward">{hooks.next_button.run(())}</div> }.into_any();
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar_ref tabindex="-1" aria-label="Your goal">
             {when(is_unsolved, move || hooks.intro.map(|intro| intro.run(())).into_any())}
