@@ -29,6 +29,11 @@ return left";
 pub async fn shift_expiries(env: &Environment, node: Endpoint, ms: i64) -> Result<(), ActionError> {
     let mut connection = outsider::connect(env, node).await?;
     for key in scan_run_keys(env, &mut connection).await? {
+        let ttl_ms: i64 = redis::cmd("PTTL").arg(&key).query_async(&mut connection).await.map_err(ActionError::lab)?;
+        if (0..=ms.saturating_add(EXPIRE_NOW_MS)).contains(&ttl_ms) {
+            env.observer.announce_expiry(node, &key);
+        }
+
         let new_ttl_ms: Option<i64> = redis::cmd("EVAL")
             .arg(SHORTEN_TTL_SCRIPT)
             .arg(1)

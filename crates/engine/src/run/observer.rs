@@ -122,6 +122,14 @@ impl Observer {
         Ok(observer)
     }
 
+    /// Call this before making a key expire. The observer may find the key gone before Redis has told it why, and would
+    /// then log a release.
+    pub(super) fn announce_expiry(&self, node: Endpoint, key: &str) {
+        if let Endpoint::Redis(node) = node {
+            self.expired_keys.update(node, key, "expired");
+        }
+    }
+
     /// Starts recording key changes on these Redis nodes in the event log. Call this once for each node.
     pub(super) async fn watch_keys(&self, arena: &Arc<Arena>, recorder: &Recorder, nodes: &[u8]) {
         let (subscribing, mut all_subscribed) = mpsc::channel::<()>(1);

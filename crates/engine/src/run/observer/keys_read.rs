@@ -26,7 +26,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause before a node that did not answer is asked again.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Keys that a node has reported as expired, and that have not changed since.
+/// Keys that have expired, or that the lab is about to let expire, and that have not been written since.
 #[derive(Debug, Default)]
 pub(super) struct ExpiredKeys(Mutex<BTreeSet<(u8, String)>>);
 
@@ -34,10 +34,11 @@ impl ExpiredKeys {
     /// Updates the set from a keyspace notification.
     pub(super) fn update(&self, node: u8, key: &str, event: &str) {
         let mut keys = self.0.lock();
-        if event == "expired" {
-            keys.insert((node, key.to_owned()));
-        } else {
-            keys.remove(&(node, key.to_owned()));
+        match event {
+            "expired" => _ = keys.insert((node, key.to_owned())),
+            // A skip of time sets a new time to live after it has announced the expiry.
+            "expire" => {}
+            _ => _ = keys.remove(&(node, key.to_owned())),
         }
     }
 
@@ -281,4 +282,19 @@ async fn read_values(mut connection: MultiplexedConnection, keys: &[String]) -> 
     });
     let values = values.collect();
     Ok(NodeReply::Values(connection, started_at, values))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_announced_expiry_outlasts_the_new_time_to_live_but_no_write() {
+        for (event, is_expired) in [("expire", true), ("set", false), ("del", false)] {
+            let keys = ExpiredKeys::default();
+            keys.update(1, "lock:job", "expired");
+            keys.update(1, "lock:job", event);
+            assert_eq!(keys.contains(1, "lock:job"), is_expired, "{event}");
+        }
+    }
 }
