@@ -28,7 +28,7 @@ pub struct Imported {
 impl Imported {
     pub fn summary(self) -> String {
         let kinds = [
-            (self.goals, "goal of the lesson", "goals of the lesson"),
+            (self.goals, "result of the lesson", "results of the lesson"),
             (self.answers, "answer", "answers"),
             (self.pages, "saved result or choice", "saved results and choices"),
             (self.matrix, "entry in the matrix", "entries in the matrix"),

@@ -123,7 +123,8 @@ fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static 
         }
         (FileRole::Job | FileRole::Scaffolding, Some(Recipe::Rows(RowSource::Outbox, _))) => {
             "Call its function that adds a row wherever you now write to your outbox. Put your call in place of the one to \
-             the lab’s bank."
+             the lab’s bank. If it reads tables of your own, create and fill them in the `setup` of the download’s \
+             `aegis.toml`."
         }
         (FileRole::Job | FileRole::Scaffolding, None) => {
             "If you already have the job, add just the two annotations and the first line of the method."
