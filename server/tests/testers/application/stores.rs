@@ -80,7 +80,7 @@ fn another_store_that_fails_gets_its_command_and_its_output() {
 fn each_run_has_its_own_copy_of_another_store_and_faults_hit_it() {
     let folder = with_other_store();
     let text = folder.run(0, "app test --require healthy,kill-after-effect --faults failover,store-restart");
-    assert_says(&text, &["not applicable", "never paid (1 of 2 strikes"]);
+    assert_says(&text, &["failover: This fault needs", "never paid (1 of 2 strikes"]);
     // Now the store forgets everything when it restarts.
     folder.edit("app.sh", "PERIOD=4", r#"PERIOD=4; redis-cli -p "$AEGIS_STORE_PORT" SET schema v1"#);
     folder.edit("store.conf", "3600 1", "''");
@@ -115,14 +115,14 @@ fn replicas_that_share_nothing_get_no_warning() {
 #[ignore = "scripts/test --all"]
 fn runs_that_would_take_each_others_locks_go_one_after_the_other() {
     let text = with_file_lock().run(3, "app test --require healthy,kill-after-effect");
-    assert_says(&text, &["paid once: healthy, kill-after-effect"]);
+    assert_says(&text, &["paid once: healthy", "paid once: kill-after-effect"]);
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_lock_that_only_one_machine_may_have_does_not_pass() {
     let folder = with_file_lock();
-    let text = folder.run(3, "app test --faults healthy --junit report.xml");
+    let text = folder.run(3, "app test --faults kill-in-job --junit report.xml");
     assert!(text.contains("INCONCLUSIVE: The replicas share something") && !text.contains("PASSED"), "{text}");
     assert_says(&folder.read("report.xml"), &[r#"failures="0" errors="1""#]);
 }
