@@ -34,9 +34,10 @@ fn items_that_a_crash_loses_are_missed_without_a_list() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn only_a_strike_at_a_later_item_finds_a_retry_that_abandons_its_tick() {
-    for variables in ["STYLE=", "STYLE=one-job"] {
+    // One job fails before it has named an item, so its retry is the first try of each, and comes within the period.
+    for (variables, first) in [("STYLE=", "in_job late"), ("STYLE=one-job", "in_job once")] {
         let report = promising("abandoned_batch", variables).test(1, "--faults bank-error");
-        let expected = ["in_job late", "at_middle_item never", "at_last_item never"];
+        let expected = [first, "at_middle_item never", "at_last_item never"];
         assert_eq!(strikes(&report, "bank-error"), expected, "{report:#}");
     }
 }

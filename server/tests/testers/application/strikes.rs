@@ -176,7 +176,7 @@ fn a_late_deployment_finds_an_interval_that_counts_from_the_start() {
     let text = folder.run(1, "app test --replicas 1 --require rolling-restart,race");
     assert_says(
         &text,
-        &["late in an interval", "begins anew with each process", "this application: --require rolling-restart"],
+        &["late in an interval", "begins anew with each process", "--require names race, which cannot be tried"],
     );
 }
 
