@@ -28,7 +28,10 @@ def build(folder: Path) -> Program:
             name = file.name.replace("SettleInvoices", own_class)
             assert sources.setdefault(name, text) == text, f"{recipe} has another {name}"
 
-    sources[PLAIN_JOB.name] = PLAIN_JOB.read_text().replace('"/run', '"/plain/run?slot=0')
+    # This bank takes only a POST, which a connection sends once its output is opened.
+    plain = PLAIN_JOB.read_text().replace('"/run', '"/plain/run?slot=0').replace("URI.create", "var call = URI.create")
+    post = "openConnection(); call.setDoOutput(true); call.getOutputStream().close(); call.getInputStream()"
+    sources[PLAIN_JOB.name] = plain.replace("openStream()", post)
 
     (folder / "src/main/resources").mkdir(parents=True)
     (folder / "src/main/resources/application.properties").write_text("".join(properties))
