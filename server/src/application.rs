@@ -22,6 +22,7 @@ use parking_lot::Mutex;
 use scheduler_rules::advice::{self, AppAdvice};
 use scheduler_rules::check;
 use scheduler_rules::history::History;
+use scheduler_rules::outside_lock::OutsideLock;
 use scheduler_rules::requirement::Requirement;
 use scheduler_rules::verdict::AppVerdict;
 use testers::application::{Application, PreparedApplication};
@@ -46,6 +47,7 @@ pub struct AppResultsTable {
 #[derive(Default)]
 struct TableState {
     verdicts: BTreeMap<Trial, AppVerdict>,
+    outside_lock: OutsideLock,
     /// The stored run of each result that was measured on this page.
     run_ids: BTreeMap<Trial, String>,
     recorded: BTreeMap<Trial, RecordedResult>,
@@ -59,13 +61,21 @@ struct TableState {
 }
 
 impl TableState {
-    fn add(&mut self, trial: Trial, verdict: AppVerdict) {
+    fn add(&mut self, trial: Trial, mut verdict: AppVerdict, history: Option<&History>) {
+        if let Some(history) = history {
+            self.outside_lock.add_run(history);
+            if trial == Trial::Healthy {
+                verdict.remarks.extend(check::warnings(history));
+            }
+        }
+
         self.verdicts.insert(trial, verdict);
         advice::compare_with_healthy(&mut self.verdicts);
     }
 
     fn forget(&mut self, trial: Trial) {
         self.verdicts.remove(&trial);
+        self.outside_lock.forget(trial);
         self.run_ids.remove(&trial);
         self.recorded.remove(&trial);
         self.ended_at.remove(&trial);
@@ -105,7 +115,7 @@ fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
 }
 
 /// Reads the recorded run of a fault, unless the application had other settings then.
-fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, RecordedResult)> {
+fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(History, RecordedResult)> {
     let stem = file.file_stem()?.to_str()?.to_owned();
     let json = fs::read(file).ok()?;
     let events = crate::upgrade::exported_run(&json).ok()?.events;
@@ -113,16 +123,7 @@ fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option
     let Kind::Began { setup, wall_ms, .. } = &events.first()?.kind else { return None };
     let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();
     let has_same_settings = history.profile == application.profile && setup.replicas.len() == application.replicas;
-    (has_same_settings && history.trial == trial)
-        .then(|| (with_caveats(AppVerdict::of(&history), &history), RecordedResult { stem, time }))
-}
-
-/// Adds the warnings about the set-up.
-fn with_caveats(mut verdict: AppVerdict, history: &History) -> AppVerdict {
-    if history.trial == Trial::Healthy {
-        verdict.remarks.extend(check::warnings(history));
-    }
-    verdict
+    (has_same_settings && history.trial == trial).then_some((history, RecordedResult { stem, time }))
 }
 
 impl AppResultsTable {
@@ -184,10 +185,8 @@ impl AppResultsTable {
             true => None,
             false => Some(self.archive.save(Some(learner), &measured.events).await),
         };
-        let verdict = match measured.history() {
-            Some(history) => with_caveats(measured.verdict, &history),
-            None => measured.verdict,
-        };
+        let history = measured.history();
+
         let mut state = self.state.lock();
         state.forget(trial);
         state.ended_at.insert(trial, SystemTime::now());
@@ -198,7 +197,7 @@ impl AppResultsTable {
             }
             None => {}
         }
-        state.add(trial, verdict);
+        state.add(trial, measured.verdict, history.as_ref());
         state.running.remove(&trial);
     }
 
@@ -212,16 +211,18 @@ impl AppResultsTable {
             if file_versions.insert(trial, version) == Some(version) {
                 continue;
             }
-            let result = file.and_then(|file| read_recorded(file, &self.application, trial));
+            let run = file.and_then(|file| read_recorded(file, &self.application, trial));
+            let result = run.map(|(history, recorded)| (AppVerdict::of(&history), history, recorded));
+
             let mut state = self.state.lock();
             if state.recorded.contains_key(&trial) {
                 state.forget(trial);
             }
-            if let (Some((modified_at, _)), Some((verdict, recorded))) = (version, result)
+            if let (Some((modified_at, _)), Some((verdict, history, recorded))) = (version, result)
                 && state.ended_at.get(&trial).is_none_or(|known_end| *known_end < modified_at)
             {
                 state.forget(trial);
-                state.add(trial, verdict);
+                state.add(trial, verdict, Some(&history));
                 state.recorded.insert(trial, recorded);
                 state.ended_at.insert(trial, modified_at);
             }
@@ -255,7 +256,8 @@ impl AppResultsTable {
         };
         let mut advice = AppAdvice::of(&state.verdicts, profile, *replicas, requirement, "");
         if state.running.is_empty() && state.verdicts.values().any(AppVerdict::is_measured) {
-            advice.opening.insert(0, requirement.conclusion(&state.verdicts).text);
+            let conclusion = state.outside_lock.apply_to(requirement.conclusion(&state.verdicts));
+            advice.opening.insert(0, conclusion.text);
         }
         let outdated_notice = state.outdated_notice();
         ApplicationPage {

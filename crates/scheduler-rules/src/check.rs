@@ -192,26 +192,6 @@ pub fn warnings(history: &History) -> Vec<String> {
     warnings
 }
 
-/// What the runs of one test show of a lock outside the lab, such as a lock file. That may work on one machine only, so
-/// a pass would say nothing about two.
-#[derive(Default)]
-pub struct OutsideLock {
-    agree_without_store: bool,
-    replicas_with_jobs: BTreeSet<String>,
-}
-
-impl OutsideLock {
-    pub fn add_run(&mut self, history: &History) {
-        self.agree_without_store |= history.problem_text(AppProblem::SharesSomething).is_some();
-        self.replicas_with_jobs.extend(history.jobs().iter().map(|job| job.replica.to_owned()));
-    }
-
-    /// If only one replica ever runs the job, it may be set up so, and share nothing.
-    pub fn is_shown(&self) -> bool {
-        self.agree_without_store && self.replicas_with_jobs.len() > 1
-    }
-}
-
 /// The text of [`AppProblem::OutsideConnection`].
 pub fn outside_connection(replica: &str, peer: SocketAddr) -> String {
     format!(

@@ -13,6 +13,7 @@
 //! | [`waiting`] | what a run is waiting for |
 //! | [`load`] | whether the machine's load can explain a finding |
 //! | [`check`] | what is wrong with the set-up |
+//! | [`outside_lock`] | whether the replicas share a lock outside the lab |
 //! | [`owner`] | whether a lock's owner is only the process id or the host name |
 //! | [`verdict`] | once, late, twice, lost and so on, for one run |
 //! | [`requirement`] | which results count, and whether the job has passed |
@@ -31,6 +32,7 @@ mod holds;
 pub mod items;
 pub mod load;
 pub mod manifest;
+pub mod outside_lock;
 pub mod owner;
 pub mod requests;
 pub mod requirement;

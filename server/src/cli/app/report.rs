@@ -9,6 +9,7 @@ use std::sync::Arc;
 use domain::application::{ReportSection, Trial};
 use domain::event::Event;
 use scheduler_rules::advice::{self, AppAdvice};
+use scheduler_rules::outside_lock::{self, OutsideLock};
 use scheduler_rules::requirement::{Conclusion, Requirement, Standing};
 use scheduler_rules::verdict::AppVerdict;
 use scheduler_rules::version::RULES;
@@ -19,9 +20,6 @@ use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE}
 use crate::cli::junit::{self, JunitCase};
 use crate::cli::tester;
 
-const OUTSIDE_LOCK: &str =
-    "INCONCLUSIVE: The replicas share something outside the lab, which two machines may not share.";
-
 pub(super) struct AppReport<'a> {
     pub application: &'a Application,
     pub verdicts: BTreeMap<Trial, AppVerdict>,
@@ -29,8 +27,7 @@ pub(super) struct AppReport<'a> {
     pub flaw: Option<String>,
     /// What makes the results doubtful, such as a store that gets no faults.
     pub warnings: Vec<String>,
-    /// Whether the replicas agree through something that is not part of the test, such as a lock file.
-    pub has_outside_lock: bool,
+    pub outside_lock: OutsideLock,
     /// The faults that had no result yet when the user stopped the test.
     pub interrupted_trials: BTreeSet<Trial>,
     pub has_unsaved_run: bool,
@@ -52,7 +49,7 @@ impl<'a> AppReport<'a> {
             verdicts: BTreeMap::new(),
             flaw: None,
             warnings: Vec::new(),
-            has_outside_lock: false,
+            outside_lock: OutsideLock::default(),
             interrupted_trials: BTreeSet::new(),
             has_unsaved_run: false,
             requirement: Requirement::new(application.profile.promise, &[]),
@@ -65,16 +62,12 @@ impl<'a> AppReport<'a> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        let inconclusive = |text: &str| Conclusion { standing: Standing::Inconclusive, text: text.to_owned() };
         if self.flaw.is_some() {
-            return inconclusive("INCONCLUSIVE: Nothing was measured, because the set-up has a flaw.");
+            let text = "INCONCLUSIVE: Nothing was measured, because the set-up has a flaw.".to_owned();
+            return Conclusion { standing: Standing::Inconclusive, text };
         }
 
-        let conclusion = self.requirement.conclusion(&self.verdicts);
-        if self.has_outside_lock && conclusion.standing != Standing::Failed {
-            return inconclusive(OUTSIDE_LOCK);
-        }
-        conclusion
+        self.outside_lock.apply_to(self.requirement.conclusion(&self.verdicts))
     }
 
     fn advice(&self) -> AppAdvice {
@@ -177,8 +170,8 @@ impl tester::TestReport for AppReport<'_> {
             }
         };
         let mut cases: Vec<JunitCase> = self.verdicts.iter().map(case).collect();
-        if self.has_outside_lock {
-            let lines = [OUTSIDE_LOCK.to_owned()].into_iter().chain(self.warning_lines()).collect();
+        if self.outside_lock.is_shown() {
+            let lines = [outside_lock::CONCLUSION.to_owned()].into_iter().chain(self.warning_lines()).collect();
             cases.push(JunitCase { class, name: "set-up".to_owned(), verdict: junit::JunitStatus::Error, lines });
         }
         cases

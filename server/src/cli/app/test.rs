@@ -191,18 +191,15 @@ async fn measure<'a>(
         };
         let mut running: FuturesUnordered<_> = trials_to_run.into_iter().map(measure_trial).collect();
         let mut flaws = Vec::new();
-        let mut outside_lock = check::OutsideLock::default();
         while let Some((trial, measured, saved)) = running.next().await {
             if let Err(error) = &saved {
                 print_status(error.clone());
             }
-            if trial == Trial::Healthy {
-                report.warnings = measured.history().iter().flat_map(check::warnings).collect();
-            }
-            if application.profile.store.is_empty()
-                && let Some(history) = measured.history()
-            {
-                outside_lock.add_run(&history);
+            if let Some(history) = measured.history() {
+                report.outside_lock.add_run(&history);
+                if trial == Trial::Healthy {
+                    report.warnings = check::warnings(&history);
+                }
             }
             let is_requested = applicable.contains(&trial);
             if !is_requested && has_no_finding(&measured.verdict) {
@@ -227,7 +224,6 @@ async fn measure<'a>(
             flaws.push(measured.flaw);
             report.verdicts.insert(trial, measured.verdict);
         }
-        report.has_outside_lock = outside_lock.is_shown();
         advice::compare_with_healthy(&mut report.verdicts);
         if flaws.iter().all(Option::is_some) {
             report.flaw = flaws.into_iter().flatten().next();

@@ -1,6 +1,8 @@
 //! Applications with several stores, with a store of their own, or with something that the lab does not control.
 
 use super::{TestFolder, assert_says};
+use crate::common::learner::Learner;
+use crate::common::served::Served;
 
 const CLAIM: &str = "claim=$(redis-cli";
 
@@ -122,7 +124,11 @@ fn runs_that_would_take_each_others_locks_go_one_after_the_other() {
 #[ignore = "scripts/test --all"]
 fn a_lock_that_only_one_machine_may_have_does_not_pass() {
     let folder = with_file_lock();
-    let text = folder.run(3, "app test --faults kill-in-job --junit report.xml");
-    assert!(text.contains("INCONCLUSIVE: The replicas share something") && !text.contains("PASSED"), "{text}");
+    let report = folder.run(3, "app test --faults kill-in-job --junit report.xml");
     assert_says(&folder.read("report.xml"), &[r#"failures="0" errors="1""#]);
+
+    let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
+    for text in [report, Learner::new(&lab).page("/app")] {
+        assert!(text.contains("INCONCLUSIVE: The replicas share something") && !text.contains("PASSED"), "{text}");
+    }
 }
