@@ -1,8 +1,10 @@
 //! Tests of three actions: `elapse` fast-forwards all leases and stores, `clock` shifts one replica's wall clock, and
 //! `reset` restarts a run.
 
-use domain::event::Kind;
-use domain::machine::Outcome;
+use std::sync::Arc;
+
+use domain::event::{Event, Kind};
+use domain::machine::{LockState, Outcome};
 use engine::run::{actions, runner};
 use scenario::Scenario;
 use sqlx::Executor;
@@ -48,6 +50,37 @@ max = 0
     assert_held(&finished);
     let moved = |kind: &Kind| matches!(kind, Kind::ClockSet { elapsed_ms: 600_000, .. });
     assert_eq!(count(&finished.events, moved), 2, "both replicas have moved their clocks");
+}
+
+/// Without its notifications, the observer always finds the key gone before Redis has told it why.
+#[tokio::test]
+async fn a_redis_lease_that_a_skip_ends_has_expired_even_before_redis_says_so() {
+    let text = r#"
+name = "unheard"
+title = "The lease runs out in silence"
+setup = { strategy = "redis-set-nx", lease_ms = 600000, work_ms = 0 }
+step = [{ fire = { schedule = "settle-invoices" } }, { advance = { replica = "A", until = "enter" } }, { pass_lease = true }]
+"#;
+    let scenario = Scenario::parse(text).unwrap();
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let env = runner::open(&lab, &scenario, None, &CancellationToken::new()).await.unwrap();
+    let mut redis = env.arena.connect_redis(1).await.unwrap();
+    redis::cmd("CONFIG").arg(&["SET", "notify-keyspace-events", ""]).exec_async(&mut redis).await.unwrap();
+
+    for (number, step) in (1..).zip(&scenario.steps) {
+        actions::step(&env, number, &step.action).await.unwrap();
+        env.observer.read_now().await.unwrap();
+    }
+
+    let state_of = |event: &Arc<Event>| match event.kind {
+        Kind::StoreSays { state, .. } => Some(state),
+        _ => None,
+    };
+    let states: Vec<LockState> = env.recorder.log().after(0).iter().filter_map(state_of).collect();
+    assert!(states.contains(&LockState::Held) && states.ends_with(&[LockState::Expired]), "{states:?}");
+    env.end(domain::event::EndReason::Done).await;
+    lab.close().await;
 }
 
 #[tokio::test]
