@@ -10,6 +10,7 @@ mod names;
 mod pages;
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use serde_json::Value;
@@ -98,7 +99,9 @@ fn check_explains_common_mistakes_of_a_first_adapter() {
         ("bom.py", "\u{feff}#!/usr/bin/env python3\n"),
         ("missing.py", "#!/no/such/python\n"),
     ] {
-        fs::write(folder.0.path().join(name), text).unwrap();
+        let script = folder.0.path().join(name);
+        fs::write(&script, text).unwrap();
+        fs::set_permissions(script, fs::Permissions::from_mode(0o755)).unwrap();
     }
     for (command, remedy) in [
         ("repr.py", "a program on the PATH"),
