@@ -219,13 +219,13 @@ async fn each_wrong_script_fails_the_expected_nights_and_is_blamed() {
         "local got = redis.call('SETNX', KEYS[1], ARGV[1]) redis.call('PEXPIRE', KEYS[1], ARGV[2]) return got";
     let acquire_with = |right, wrong| acquire::EXERCISE.model.replace(right, wrong);
     let cases: [(_, _, &[u8], _); 14] = [
-        ("scripts.acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
-        ("scripts.acquire", &acquire_with("'NX', ", ""), &[1, 2, 3, 5, 6], "overwrite"),
-        ("scripts.acquire", &acquire_with("ARGV[1]", "'taken'"), &[3, 6], "did not store the caller’s token"),
-        ("scripts.acquire", &acquire_with("ARGV[2]", "45000"), &[2, 3], "but the lease is 5 min"),
-        ("scripts.acquire", loser_extends, &[2], "let B change the expiry of A’s key"),
-        ("scripts.acquire", "return 0", &[1, 2, 3, 4, 5, 6], "the lock was free"),
-        ("scripts.acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[4, 5], "never expires"),
+        ("acquire", "return redis.call('SETNX', 'lock:job', 1)", &[2, 3, 4, 5, 6], "no key of the name"),
+        ("acquire", &acquire_with("'NX', ", ""), &[1, 2, 3, 5, 6], "overwrite"),
+        ("acquire", &acquire_with("ARGV[1]", "'taken'"), &[3, 6], "did not store the caller’s token"),
+        ("acquire", &acquire_with("ARGV[2]", "45000"), &[2, 3], "but the lease is 5 min"),
+        ("acquire", loser_extends, &[2], "let B change the expiry of A’s key"),
+        ("acquire", "return 0", &[1, 2, 3, 4, 5, 6], "the lock was free"),
+        ("acquire", "return redis.call('SETNX', KEYS[1], ARGV[1])", &[4, 5], "never expires"),
         ("renew", "return redis.call('GET', KEYS[1]) == ARGV[1] and 1 or 0", &[3], "but the lease is 5 min"),
         ("renew", &never_expires, &[2], "never expires"),
         ("renew", "return 0", &[3], "the lock was its own"),
