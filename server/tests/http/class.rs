@@ -144,7 +144,7 @@ fn a_rate_limit_stops_one_learner_and_not_the_class() {
 fn thirty_learners_start_a_scene_at_once() {
     let lab = Served::start();
     let class: Vec<Learner> = (0..CLASS).map(|_| Learner::new(&lab)).collect();
-    for (step, script) in [(1, "both"), (5, "holder-dies")] {
+    for (step, script) in [(1, "both"), (5, "crash-retry")] {
         let bell = Barrier::new(CLASS);
         let take_part = |learner: &Learner| {
             bell.wait();
