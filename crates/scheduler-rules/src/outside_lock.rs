@@ -8,8 +8,9 @@ use domain::application::{AppProblem, Trial};
 use crate::history::History;
 use crate::requirement::{Conclusion, Standing};
 
-pub const CONCLUSION: &str =
-    "INCONCLUSIVE: The replicas share something outside the lab, which two machines may not share.";
+pub const CONCLUSION: &str = "INCONCLUSIVE: The replicas share something outside the lab, which two machines may not \
+     share. Keep the lock in a store that `store` names, and take its address from DATABASE_URL or REDIS_URL, or let the \
+     lab start your own with [other_store]. Any other change can wait until then.";
 
 /// What the latest run of each fault shows of such a lock.
 #[derive(Default)]

@@ -129,6 +129,7 @@ fn a_lock_that_only_one_machine_may_have_does_not_pass() {
 
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
     for text in [report, Learner::new(&lab).page("/app")] {
-        assert!(text.contains("INCONCLUSIVE: The replicas share something") && !text.contains("PASSED"), "{text}");
+        assert_says(&text, &["INCONCLUSIVE: The replicas share something", "Keep the lock in a store"]);
+        assert!(!text.contains("PASSED"), "{text}");
     }
 }
