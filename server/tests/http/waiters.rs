@@ -122,6 +122,28 @@ fn wait_in_turn(on_coordinators: bool) {
 }
 
 #[test]
+fn a_waiter_whose_wait_began_a_moment_later_does_not_overtake() {
+    let served = Served::start();
+    let learner = Learner::new(&served);
+    let set = json!({ "strategy": "pg-claim", "lease_ms": 120_000, "acquire_timeout_ms": 600_000 });
+    let run = Run::start(&learner, json!({ "replicas": 4, "set": set }));
+    step_all(&run);
+
+    // D is the last to see that A's heartbeat is overdue, so the wait that confirms it also ends last.
+    run.act(json!({ "kill": "A" }));
+    run.act(json!({ "delay": { "replica": "D", "endpoint": "postgres", "ms": 150 } }));
+    run.act(json!({ "pass_lease": true }));
+    step_all(&run);
+    assert_eq!(holders(&run), "AB");
+
+    run.act(json!({ "kill": "B" }));
+    run.act(json!({ "pass_lease": true }));
+    step_all(&run);
+    step_all(&run);
+    assert_eq!(holders(&run), "ABC");
+}
+
+#[test]
 fn a_fleet_reads_a_new_claim_once_each() {
     let served = Served::start();
     let learner = Learner::new(&served);

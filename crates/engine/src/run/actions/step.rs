@@ -346,8 +346,11 @@ impl<'a> ReplicaStepper<'a> {
         let ReplicaStepper { env, name, .. } = *self;
         let end_ms = pending.attempt.long_wait_until_ms;
         let now_ms = now_us() / 1000 + env.state().elapsed_ms;
-        let left_ms = end_ms.unwrap_or(0).saturating_sub(now_ms);
-        skip_time(env, left_ms).await?;
+        let mut skip_to_ms = end_ms.unwrap_or(0);
+        if pending.next == NextMove::Wait {
+            skip_to_ms = env.state_watch.read(|run| end_of_waits_near(run, skip_to_ms));
+        }
+        skip_time(env, skip_to_ms.saturating_sub(now_ms)).await?;
         if pending.attempt.works_until_us.is_some() {
             env.replicas.send_control(name, ControlMessage::EndWork)?;
         }
@@ -401,6 +404,17 @@ impl<'a> ReplicaStepper<'a> {
             "{name} is still waiting after {MOVE_TIMEOUT:?}; end the fault that holds it up"
         ))
     }
+}
+
+/// The end of the last wait for the lock that ends at `end_ms`, or shortly after.
+///
+/// Waits that began in the same round end a moment apart. They are skipped together, or chance would decide which of
+/// them are over before the first replica's next command.
+fn end_of_waits_near(run: &RunState, end_ms: u64) -> u64 {
+    let attempts = run.replicas.values().filter(|replica| replica.runs()).flat_map(|replica| replica.attempts.values());
+    let ends_ms = attempts.filter(|attempt| attempt.is_waiting).filter_map(|attempt| attempt.long_wait_until_ms);
+
+    ends_ms.filter(|other_ms| *other_ms <= end_ms + SHORT_WAIT_MS).fold(end_ms, u64::max)
 }
 
 fn move_status(replica: &ReplicaState, passed_stops: &BTreeMap<AttemptId, u64>) -> MoveStatus {
