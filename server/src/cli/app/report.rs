@@ -34,8 +34,6 @@ pub(super) struct AppReport<'a> {
     pub requirement: Requirement<'a>,
     /// A link to each run, or its file.
     pub runs: BTreeMap<Trial, String>,
-    /// The same for any run, with FAULT in place of its fault.
-    pub any_run: String,
     /// The logs whose timelines `--html` shows.
     pub logs: BTreeMap<Trial, Vec<Arc<Event>>>,
     pub how_to_open: String,
@@ -54,7 +52,6 @@ impl<'a> AppReport<'a> {
             has_unsaved_run: false,
             requirement: Requirement::new(application.profile.promise, &[]),
             runs: BTreeMap::new(),
-            any_run: String::new(),
             logs: BTreeMap::new(),
             how_to_open: String::new(),
             lab_url: String::new(),
@@ -251,6 +248,13 @@ mod tests {
         let text = report(&shell(), &Trial::ALL.map(|trial| (trial, kind(trial)))).text();
         let screen_lines: usize = text.lines().map(|line| line.len().div_ceil(80).max(1)).sum();
         assert!(text.starts_with("PASSED: The job survived all 17 runs.") && screen_lines <= 24, "{text}");
+    }
+
+    #[test]
+    fn a_report_without_a_failure_names_a_run_that_exists() {
+        let text = report(&shell(), &[Trial::Race, Trial::Cut].map(|trial| (trial, FindingKind::Once))).text();
+        let line = text.lines().find(|line| line.starts_with("Run of cut "));
+        assert!(line.is_some_and(|line| line.ends_with(": runs/cut.json")), "{text}");
     }
 
     #[test]

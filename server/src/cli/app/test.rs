@@ -145,7 +145,6 @@ async fn measure<'a>(
     let names = if recordings.are_served() { files.next_served_test() } else { files.next_test() };
     let mut report = AppReport {
         requirement: Requirement::new(application.profile.promise, &args.require),
-        any_run: recordings.locate(&names.stem("FAULT")),
         how_to_open: recordings.how_to_open(),
         lab_url: lab_url(lab.data_dir().root()),
         ..AppReport::new(application)

@@ -37,7 +37,7 @@ fn a_result_is_printed_as_it_arrives_and_kept_after_ctrl_c() {
     assert_says(&before, &["minutes"]);
     assert_eq!(output.status.code(), Some(3));
     let text = String::from_utf8(output.stdout).unwrap();
-    assert_says(&text, &["paid once: healthy", "runs/FAULT--app.", "To run the rest: --faults pause"]);
+    assert_says(&text, &["paid once: healthy", "runs/healthy--app.", "To run the rest: --faults pause"]);
     assert_says(&folder.read("report.xml"), &[r#"failures="0" errors="1""#]);
     assert_eq!(folder.0.path().join("runs").read_dir().unwrap().count(), 1);
 }

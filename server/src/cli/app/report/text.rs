@@ -66,8 +66,8 @@ impl Text<'_> {
         for note in report.verdicts.values().flat_map(|verdict| &verdict.remarks).chain(&advice.notes) {
             self.add_unless_said("", note);
         }
-        if report.runs.values().any(|run| !self.has_said(run)) {
-            self.lines.push(format!("The run of each FAULT: {}", report.any_run));
+        if let Some((trial, run)) = report.runs.iter().find(|(_, run)| !self.has_said(run)) {
+            self.lines.push(format!("Run of {} (for another, put in its fault's name): {run}", trial.name()));
         }
     }
 
