@@ -2,6 +2,7 @@
 
 use app::run::data::RunPage;
 use app::run::state::RunProjection;
+use app::run::state::controls::step_label;
 use app::run::state::history::SeekableLog;
 use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
@@ -9,10 +10,10 @@ use app::{Page, document};
 use domain::action::{Action, NodeAction};
 use domain::event::{Kind, Source};
 use domain::guard::Guard;
-use domain::ids::Endpoint;
+use domain::ids::{Endpoint, Gate};
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::packed::{pack_text, unpack_text};
-use domain::setup::{Setup, SetupChange};
+use domain::setup::{Handler, Setup, SetupChange};
 use sample::{SETTLE, SampleLog, collision, paused_holder, rejected_effect};
 
 use crate::sample;
@@ -42,6 +43,24 @@ fn a_frequent_job_does_not_push_out_the_audit_rows_of_a_rare_one() {
     let run = RunProjection::of(&log.events);
     let count = |job| rows::data_tables(&run, job).iter().find(|it| it.table.starts_with("audit")).unwrap().rows.len();
     assert_eq!([Some("backup"), Some(SETTLE), None].map(count), [1, 24, 24]);
+}
+
+#[test]
+fn the_payment_of_an_expired_holder_says_that_it_also_sets_the_done_mark() {
+    let label = |retry, handler, skipped_ms| {
+        let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), retry, handler, ..Setup::by_hand() });
+        let a = log.due(100.0, "A", SETTLE);
+        log.acquire(110.0, &a, Some(1));
+        let at_gate = Kind::GateReached { attempt: a.id, gate: Gate::Effect, text: String::new(), params: Vec::new() };
+        log.replica(120.0, "A", at_gate);
+        log.step(130.0, Action::Elapse { ms: skipped_ms });
+        step_label(&RunProjection::of(&log.events), "A")
+    };
+
+    assert_eq!(label(true, Handler::Cooperative, 2000), "pay, mark done");
+    assert_eq!(label(true, Handler::Cooperative, 1000), "pay");
+    assert_eq!(label(true, Handler::Stubborn, 2000), "pay");
+    assert_eq!(label(false, Handler::Cooperative, 2000), "pay");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! only the cases in which a possible move would change nothing.
 
 use domain::action::{Action, Fire, NextMove, NodeAction};
-use domain::ids::{CommandName, Endpoint};
+use domain::ids::{CommandName, Endpoint, Gate};
 use domain::setup::Setup;
 use domain::situation::Status;
 use domain::strategy::LockAt;
@@ -67,11 +67,21 @@ pub fn step_all(run: &RunProjection) -> ActionOrReason {
 pub fn step_label(run: &RunProjection, name: &str) -> &'static str {
     let Some(replica) = run.replicas.get(name) else { return "has left" };
     match replica.next_move() {
+        Some(NextMove::Pay) if marks_with_payment(run, name) => "pay, mark done",
         Some(next) => as_named(run, next).label(),
         None if replica.process == ProcessStatus::Dead => "crashed",
         None if replica.attempts.is_empty() => "no tick",
         None => "finished",
     }
+}
+
+/// A replica that knows that its lease has run out does not stop between its payment and its done mark.
+fn marks_with_payment(run: &RunProjection, name: &str) -> bool {
+    let setup = run.setup.of_replica(name);
+    let mut paying = run.replicas[name].attempts.values().filter(|attempt| attempt.gate == Some(Gate::Effect));
+    let has_expired = paying.any(|attempt| attempt.trusted_until_us().is_some_and(|until_us| until_us <= run.at_us));
+
+    has_expired && !setup.handler.is_stubborn() && (setup.retry || setup.has_done_mark())
 }
 
 /// A claim is never released. Its row stays, and the same move completes it.

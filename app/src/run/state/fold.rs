@@ -26,6 +26,10 @@ impl RunProjection {
         self.judge.push(event);
         self.verdict.take();
         self.track_lease(&event.kind);
+        if let Kind::StepBegan { action: Action::Elapse { ms }, .. } | Kind::TimeRepeated { ms } = event.kind {
+            let attempts = self.replicas.values_mut().flat_map(|replica| replica.attempts.values_mut());
+            attempts.for_each(|attempt| attempt.apply_time_skip(event.at_us, ms));
+        }
 
         if matches!(event.kind, Kind::Undone { .. }) {
             self.reset_after_undo();

@@ -63,7 +63,7 @@ impl Attempt {
         self.granted.as_ref()?.trusted_until_us
     }
 
-    /// Moves the grant's deadline earlier by the `ms` that a replay has skipped at `at_us`, but not before `at_us`.
+    /// Moves the grant's deadline earlier by the `ms` that the run has skipped at `at_us`, but not before `at_us`.
     pub fn apply_time_skip(&mut self, at_us: u64, ms: u64) {
         if let Some(Grant { trusted_until_us: Some(until_us), .. }) = &mut self.granted
             && *until_us > at_us
