@@ -126,6 +126,13 @@ impl Draft {
         }
     }
 
+    /// Saves without the usual delay, because the page is being left. No answer can arrive, so the copy stays.
+    pub fn save_on_leaving(self) {
+        if self.state.read_value().is_unsaved && !self.is_too_long() {
+            http::send_on_leaving("PUT", &self.api_path(), RequestBody::Text(&self.request_body()));
+        }
+    }
+
     /// Makes the browser's other tabs refresh.
     pub fn notify_other_tabs() {
         _ = local_storage().map(|storage| storage.set_item("homework-changed", &js_sys::Date::now().to_string()));

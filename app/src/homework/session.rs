@@ -60,6 +60,9 @@ impl ExerciseSession {
                 let listener = window_event_listener_untyped(event, move |_| self.draft.refresh());
                 on_cleanup(move || listener.remove());
             }
+
+            let listener = window_event_listener_untyped("pagehide", move |_| self.draft.save_on_leaving());
+            on_cleanup(move || listener.remove());
         });
 
         // What kept an answer from being graded may be over after an edit, or once the server is back.

@@ -197,6 +197,24 @@ async fn a_text_is_sent_again_when_the_server_is_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_text_is_saved_when_its_page_is_left() {
+    let lab = Served::start();
+    let tabs = Tabs::open(&lab, "release").await;
+
+    // With its timers stopped, the page never gets to its usual save.
+    tabs.one.script("window.setTimeout = () => 0").await;
+    tabs.type_line("h-text", "at the last moment").await;
+    tabs.one.client.goto(&format!("{}/lesson", lab.url)).await.unwrap();
+
+    let script = "const request = new XMLHttpRequest();
+        request.open('GET', '/api/homework/release/draft', false); request.send();
+        return request.responseText.includes('at the last moment')";
+    tabs.one.until("the text on the server", script).await;
+    tabs.one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn a_text_that_is_too_long_to_be_saved_outlasts_a_reload() {
     let lab = Served::start();
     for (exercise, editor) in [("release", "h-text"), ("your-lock", "h-renew")] {

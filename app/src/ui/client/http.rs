@@ -54,8 +54,18 @@ pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<Vec<u8>, Noti
     }
 }
 
+/// Sends a request that outlives the page, and ignores its result. Browsers allow such a body 64 KiB.
+pub(crate) fn send_on_leaving(method: &str, path: &str, body: RequestBody<'_>) {
+    let init = web_sys::RequestInit::new();
+    _ = js_sys::Reflect::set(&init, &"keepalive".into(), &JsValue::TRUE);
+    if let Ok(request) = build_request(init, method, path, body) {
+        // This handles the promise, whose failure would otherwise be logged.
+        drop(JsFuture::from(window().fetch_with_request(&request)));
+    }
+}
+
 fn fetch(method: &str, path: &str, body: RequestBody<'_>) -> Result<JsFuture, JsValue> {
-    Ok(window().fetch_with_request(&build_request(method, path, body)?).into())
+    Ok(window().fetch_with_request(&build_request(web_sys::RequestInit::new(), method, path, body)?).into())
 }
 
 async fn response(pending: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
@@ -103,8 +113,13 @@ pub(crate) fn form_fields(event: &web_sys::SubmitEvent) -> Fields {
     fields.chain(button).collect()
 }
 
-fn build_request(method: &str, path: &str, body: RequestBody<'_>) -> Result<web_sys::Request, JsValue> {
-    let (init, headers) = (web_sys::RequestInit::new(), web_sys::Headers::new()?);
+fn build_request(
+    init: web_sys::RequestInit,
+    method: &str,
+    path: &str,
+    body: RequestBody<'_>,
+) -> Result<web_sys::Request, JsValue> {
+    let headers = web_sys::Headers::new()?;
     init.set_method(method);
     headers.set("accept", JSON)?;
     headers.set(crate::PAGE_HEADER, "1")?;
