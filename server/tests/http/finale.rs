@@ -218,6 +218,22 @@ fn the_key_alone_costs_more_jobs_and_calls_than_the_key_with_the_lock() {
 }
 
 #[test]
+fn after_the_key_alone_the_finale_stays_finished_and_leads_back_to_the_learners_own_fix() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let open = |on: &str| {
+        assert_eq!(learner.ask("GET", &format!("{PATH}?on={on}"), "", "").status, 303);
+        measured(&learner)
+    };
+    assert_eq!(open("key").goal.label, Goal::Free.label());
+    assert!(open("lock,retry,key").goal.is_reached);
+
+    let page = open("key");
+    assert_eq!(page.goal.label, "You have fixed the job");
+    assert_eq!(page.fix_path, format!("{PATH}?on=lock,retry,key"));
+}
+
+#[test]
 fn the_finales_solution_fails_the_last_job_and_a_claim_passes_it_but_not_the_homework() {
     let lab = Served::start();
     let learner = Learner::new(&lab);

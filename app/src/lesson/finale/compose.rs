@@ -101,7 +101,8 @@ pub fn main_page(
         ),
         FixStatus::Broken | FixStatus::Fixed { .. } => (review.headline(previous_review), review.comment()),
     };
-    let goal = goal_line(progress.goal, &review);
+    let is_finished = steps.last().is_some_and(|finale| finale.is_done);
+    let goal = goal_line(progress.goal, &review, is_finished);
     let awaits_next_goal = goal.is_reached && !goal.is_last;
     let hints = if review.is_complete() && !awaits_next_goal { review.hints() } else { &[] };
     FinaleMainPage {
@@ -112,6 +113,7 @@ pub fn main_page(
         switches: Switch::ALL.map(|switch| switch_line(progress, switch)).into(),
         code: code_lines(progress),
         nights: NIGHTS.map(|night| runs.night_line(night, Some(previous_review))).into(),
+        fix_path: format!("{PATH}?on={}", fix_to_return_to(previous_review)),
         is_reused: progress.is_reused,
         score: review.score(),
         fix_status,
@@ -139,11 +141,25 @@ fn question_line(question: FinaleQuestion) -> QuestionLine {
     }
 }
 
-fn goal_line(goal: Goal, review: &Review) -> GoalLine {
+/// The setting that the learner has just left, if that was a fix. Otherwise all switches are on.
+fn fix_to_return_to(previous_review: &Review) -> String {
+    if Goal::ExactlyOnce.is_reached(previous_review) {
+        return previous_review.switches.to_string();
+    }
+    Switch::ALL.map(Switch::name).join(",")
+}
+
+fn goal_line(goal: Goal, review: &Review, is_finished: bool) -> GoalLine {
     let is_reached = goal.is_reached(review);
+    let (label, title) = match (is_reached, is_finished) {
+        (true, _) => ("You did it", goal.title()),
+        (false, true) => ("You have fixed the job", "Now try other settings"),
+        (false, false) => (goal.label(), goal.title()),
+    };
+
     GoalLine {
-        label: if is_reached { "You did it" } else { goal.label() }.to_owned(),
-        title: goal.title().to_owned(),
+        label: label.to_owned(),
+        title: title.to_owned(),
         detail: goal.detail().to_owned(),
         is_reached,
         is_last: goal.next().is_none(),

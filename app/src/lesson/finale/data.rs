@@ -24,6 +24,8 @@ pub struct FinaleMainPage {
     pub switches: Vec<SwitchLine>,
     pub code: Vec<CodeLine>,
     pub nights: Vec<NightLine>,
+    /// The address that sets the switches back to a fix.
+    pub fix_path: String,
     /// Whether the server had made or begun these runs before the learner asked for them.
     pub is_reused: bool,
     /// How many nights are paid exactly once.

@@ -243,7 +243,6 @@ fn action_buttons(page: PageSignal) -> AnyView {
     let is_not = move |fix_status| page.read().fix_status != fix_status;
     let again_class = move || if is_not(FixStatus::Inconclusive) { "btn btn-quiet" } else { "btn btn-main" };
     let show_me_label = move || if page.read().is_change_by_show_me { "Show the next step" } else { "Show me" };
-    let all_switches: Vec<_> = page.read_untracked().switches.iter().map(|switch| switch.name.clone()).collect();
     let has_left_the_fix = move || is_finished() && !is_fixed(page) && is_not(FixStatus::Running);
     let has_no_hint = move || (!page.read().has_more_hints).to_string();
     view! {
@@ -256,7 +255,7 @@ fn action_buttons(page: PageSignal) -> AnyView {
                 "Next goal"<Icon name="arrow" />
             </button>
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>
-            <a class="btn" href=format!("{PATH}?on={}", all_switches.join(",")) hidden=move || !has_left_the_fix()>"Back to the fix"</a>
+            <a class="btn" href=move || page.read().fix_path.clone() hidden=move || !has_left_the_fix()>"Back to the fix"</a>
             <a class="btn" href=MATRIX_WITH_KEY hidden=move || !is_finished()>"Compare all locks"</a>
             <a class="btn" href=IN_EFFECT_PATH hidden=move || !is_finished()>"Before you ship it"</a>
             <a class="btn" href="/lesson/guide" hidden=move || !is_finished() || page.read().route.is_none()>"Your own job"</a>
