@@ -116,6 +116,22 @@ async fn by_mouse() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn on_a_phone_long_notes_leave_room_for_the_cause_and_nothing_floats_over_a_fixed_job() {
+    let lab = Served::start();
+    let learner = Learner::open(InputDevice::Mouse, 390, 844).await;
+    learner.client.goto(&format!("{}/lesson/fix?on=lock,retry,key", lab.url)).await.unwrap();
+    scores(&learner, "key", "6 of 6").await;
+    learner.wait_for_text("[data-night=long-job]", "former holder").await;
+
+    let narrowest = "return Math.min(...[...document.querySelectorAll('.fix-cause')].map(cause => cause.offsetWidth))";
+    assert!(learner.script(narrowest).await.as_u64().unwrap() > 130);
+    let position = "return getComputedStyle(document.querySelector('.fix-tools [href$=new-job]')).position";
+    assert_ne!(learner.script(position).await, "fixed");
+    learner.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page, a browser and axe-core: scripts/test --all runs it"]
 async fn by_keyboard_on_a_phone() {
     fix_the_job(Learner::open(InputDevice::Keyboard, 390, 844).await).await;
