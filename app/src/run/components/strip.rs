@@ -88,6 +88,8 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
             .then(|| view! { <span class="muted lab-more">{format!("and {count} more, none of them worse")}</span> })
     };
 
+    Effect::new(|_| request_animation_frame(|| scroll_to_current(".lab-jobs > [aria-pressed=true]")));
+
     // The strip cannot show all ticks of a long run, so even a single job gets a tab with their summary.
     let is_long = state.with_live_untracked(|run| {
         run.ended.is_some() && !run.is_of_application() && run.verdict().ticks.len() > VISIBLE_TICKS
@@ -143,7 +145,7 @@ fn tick_strip(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
         if index.get().is_none_or(|index| !(window_start..window_start + VISIBLE_TICKS).contains(&index)) {
             first_index.set(centred_first_index());
         }
-        request_animation_frame(scroll_to_current);
+        request_animation_frame(|| scroll_to_current(".lab-tick[aria-pressed=true]"));
     });
     let spans_days = move || {
         slots.with(|slots| {
@@ -256,8 +258,8 @@ fn paid_so_far(payments: usize) -> String {
 }
 
 /// A narrow strip scrolls sideways. This leaves the page where it is.
-fn scroll_to_current() {
-    let Ok(Some(cell)) = document().query_selector(".lab-tick[aria-pressed=true]") else { return };
+fn scroll_to_current(selector: &str) {
+    let Ok(Some(cell)) = document().query_selector(selector) else { return };
     if let Some(row) = cell.parent_element() {
         row.scroll_by_with_x_and_y(
             cell.get_bounding_client_rect().right() - row.get_bounding_client_rect().right(),

@@ -183,6 +183,22 @@ async fn timelines_of_results() {
     walk.end().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn the_tab_of_the_shown_item_is_in_view() {
+    let walk = LayoutCheck::begin().await;
+    walk.learner
+        .client
+        .goto(&format!("{}/systems/claim-per-row-go-no-key/kill-after-effect", walk.lab.url))
+        .await
+        .unwrap();
+
+    let is_in_view = "const row = document.querySelector('.lab-jobs'), tab = row?.querySelector('[aria-pressed=true]');
+        return !!tab && row.scrollLeft > 0 && tab.getBoundingClientRect().right <= row.getBoundingClientRect().right + 1";
+    walk.learner.until("the item's tab", is_in_view).await;
+    walk.end().await;
+}
+
 impl LayoutCheck {
     async fn begin() -> LayoutCheck {
         let learner = Learner::open(InputDevice::Mouse, 1366, 657).await;
