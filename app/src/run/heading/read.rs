@@ -68,7 +68,7 @@ impl RunHeading {
             pair("Application", name),
             pair("Bank’s check", check),
             pair(
-                if history.profile.is_poller { "New items" } else { "Ticks" },
+                if history.profile.is_poller { "Ticks, each with new items" } else { "Ticks" },
                 &format!("Every {} s", history.profile.period_s),
             ),
         ];

@@ -206,7 +206,10 @@ fn method_note(job: &JobProfile, recorded_app: &RecordedApp) -> String {
     };
     let code = job.recommendation().measured_code();
     if recorded_app.profile.is_poller {
-        return format!("We ran {code}, and kept adding rows during each fault.{age}");
+        return format!(
+            "We ran {code}, and kept adding rows during each fault. An outbox has no schedule, so a tick here is a \
+             moment at which we added rows.{age}"
+        );
     }
     format!("We ran {code}. The job was short, and ran every {} seconds.{limit}{age}", recorded_app.profile.period_s)
 }
