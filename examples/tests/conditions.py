@@ -202,9 +202,17 @@ def a_day_whose_hour_moves_is_not_paid_again(lab: Lab) -> None:
     def daily(tick: int) -> Job:
         return Job("moved", datetime.fromtimestamp(tick, ZoneInfo(zone)).strftime("%-S %-M %-H * * *"), zone)
 
-    first = int(time.time()) - 1
-    lab.start("before", [daily(first)])
-    until("the plan", lambda: lab.next_tick("moved"))
+    def start_before() -> int:
+        tick = int(time.time()) - 1
+        lab.start("before", [daily(tick)])
+        until("the plan", lambda: lab.next_tick("moved") == tick + 86400)
+        return tick
+
+    first = start_before()
+    # A claim on Redis drops a tick that is a minute late, and a JVM that starts beside many others can take that long.
+    while not lab.is_lease and time.time() - first > 45:
+        lab.stop("before")
+        first = start_before()
     lab.expect("moved", [lab.make_due("moved", first)])
     lab.stop("before")
 
