@@ -8,7 +8,7 @@ use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
 use app::{Page, document};
 use domain::action::{Action, NodeAction};
-use domain::event::{Kind, Source};
+use domain::event::{EffectAnswer, Kind, Source};
 use domain::guard::Guard;
 use domain::ids::{Endpoint, Gate};
 use domain::machine::{LockState, Outcome, TaskState};
@@ -61,6 +61,24 @@ fn the_payment_of_an_expired_holder_says_that_it_also_sets_the_done_mark() {
     assert_eq!(label(true, Handler::Cooperative, 1000), "pay");
     assert_eq!(label(true, Handler::Stubborn, 2000), "pay");
     assert_eq!(label(false, Handler::Cooperative, 2000), "pay");
+}
+
+#[test]
+fn the_move_after_a_payment_names_the_done_mark_only_if_the_bank_has_paid() {
+    let label = |answer| {
+        let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), retry: true, ..Setup::by_hand() });
+        let a = log.due(100.0, "A", SETTLE);
+        log.acquire(110.0, &a, Some(1));
+        log.effect_sent(120.0, &a, Some(1));
+        log.effect_answered(130.0, &a, answer);
+        let at_gate = Kind::GateReached { attempt: a.id, gate: Gate::Leave, text: String::new(), params: Vec::new() };
+        log.replica(140.0, "A", at_gate);
+        step_label(&RunProjection::of(&log.events), "A")
+    };
+
+    assert_eq!(label(EffectAnswer::Accepted), "mark done, release");
+    assert_eq!(label(EffectAnswer::Rejected(Guard::UniqueSlot)), "mark done, release");
+    assert_eq!(label(EffectAnswer::Unknown), "release");
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! The lab's buttons on the stage: on the replicas' cards, on the store, and on the wires.
 
 use domain::action::{Action, Direction};
-use domain::strategy::Anchor;
 use domain::tool::PuzzleTool;
 use leptos::prelude::*;
 
@@ -178,10 +177,6 @@ fn node_button(state: ViewState, node: u8) -> AnyView {
 fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
     let label = memo(move || with_displayed_run(state, |run| controls::step_label(run, &name.read_value())));
     let reason = memo(move || disabled_reason(state, |run| controls::step(run, &name.read_value())));
-    // The move after the payment runs two lines.
-    let marker = memo(move || state.player.frame(0)?.replica(&name.read_value())?.marker);
-    let sets_done_mark =
-        move || marker.get() == Some(Anchor::Mark) && state.player.is_at_end() && reason.read().is_none();
     view! {
         <button
             class="btn btn-main lab-step"
@@ -191,7 +186,7 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
             on:click=move |_| if reason.read().is_none() || state.is_busy() { step(state, &name.get_value()) } else { state.disabled_reason.set(reason.get()) }
         >
             <Icon name="play" />"Step"<span class="sr">{format!(" {}: ", name.get_value())}</span>
-            <small>{reactive(move || sets_done_mark().then_some("mark done, "))}{reactive(move || label.get())}</small>
+            <small>{reactive(move || label.get())}</small>
         </button>
     }
     .into_any()

@@ -2,7 +2,9 @@
 //! only the cases in which a possible move would change nothing.
 
 use domain::action::{Action, Fire, NextMove, NodeAction};
+use domain::event::EffectAnswer;
 use domain::ids::{CommandName, Endpoint, Gate};
+use domain::log_model::Attempt;
 use domain::setup::Setup;
 use domain::situation::Status;
 use domain::strategy::LockAt;
@@ -64,24 +66,32 @@ pub fn step_all(run: &RunProjection) -> ActionOrReason {
 }
 
 /// What stands beside "Step".
-pub fn step_label(run: &RunProjection, name: &str) -> &'static str {
-    let Some(replica) = run.replicas.get(name) else { return "has left" };
-    match replica.next_move() {
-        Some(NextMove::Pay) if marks_with_payment(run, name) => "pay, mark done",
+pub fn step_label(run: &RunProjection, name: &str) -> String {
+    let Some(replica) = run.replicas.get(name) else { return "has left".to_owned() };
+    let label = match replica.next_move() {
         Some(next) => as_named(run, next).label(),
         None if replica.process == ProcessStatus::Dead => "crashed",
         None if replica.attempts.is_empty() => "no tick",
         None => "finished",
-    }
-}
+    };
 
-/// A replica that knows that its lease has run out does not stop between its payment and its done mark.
-fn marks_with_payment(run: &RunProjection, name: &str) -> bool {
     let setup = run.setup.of_replica(name);
-    let mut paying = run.replicas[name].attempts.values().filter(|attempt| attempt.gate == Some(Gate::Effect));
-    let has_expired = paying.any(|attempt| attempt.trusted_until_us().is_some_and(|until_us| until_us <= run.at_us));
+    if !setup.retry && !setup.has_done_mark() {
+        return label.to_owned();
+    }
 
-    has_expired && !setup.handler.is_stubborn() && (setup.retry || setup.has_done_mark())
+    // The done mark has no move of its own. A replica that knows that its lease has run out sets it without stopping
+    // after the payment.
+    let has_expired = |attempt: &Attempt| attempt.trusted_until_us().is_some_and(|until_us| until_us <= run.at_us);
+    let has_paid =
+        |attempt: &Attempt| attempt.effect_answer == Some(EffectAnswer::Accepted) || attempt.has_heard_of_repeat();
+    match replica.current_attempt().map(|attempt| (attempt, &attempt.gate)) {
+        Some((attempt, Some(Gate::Effect))) if has_expired(attempt) && !setup.handler.is_stubborn() => {
+            format!("{label}, mark done")
+        }
+        Some((attempt, Some(Gate::Leave))) if has_paid(attempt) => format!("mark done, {label}"),
+        _ => label.to_owned(),
+    }
 }
 
 /// A claim is never released. Its row stays, and the same move completes it.

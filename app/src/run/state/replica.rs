@@ -42,10 +42,15 @@ pub struct LabReplica {
 }
 
 impl LabReplica {
+    /// The attempt that a click on Step moves.
+    pub(super) fn current_attempt(&self) -> Option<&Attempt> {
+        let open = self.attempts.values().filter(|attempt| attempt.finished.is_none() || attempt.gate.is_some());
+        open.min_by_key(|attempt| (attempt.finished.is_some(), attempt.due_us))
+    }
+
     /// What a click on Step does once the process runs. `None` if the replica has nothing left to do.
     pub fn next_move(&self) -> Option<NextMove> {
-        let open = self.attempts.values().filter(|attempt| attempt.finished.is_none() || attempt.gate.is_some());
-        let attempt = open.min_by_key(|attempt| (attempt.finished.is_some(), attempt.due_us))?;
+        let attempt = self.current_attempt()?;
         match NextMove::of(attempt, attempt.gate.as_ref(), !self.retries.is_empty())? {
             _ if self.process == ProcessStatus::Dead => None,
             NextMove::Send(CommandName::Release) if attempt.granted.is_none() => Some(NextMove::CleanUp),
