@@ -88,7 +88,11 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
             .then(|| view! { <span class="muted lab-more">{format!("and {count} more, none of them worse")}</span> })
     };
 
-    Effect::new(|_| request_animation_frame(|| scroll_to_current(".lab-jobs > [aria-pressed=true]")));
+    Effect::new(move |_| {
+        state.schedule.track();
+        jobs.track();
+        request_animation_frame(|| scroll_to_current(".lab-jobs > [aria-pressed=true]"));
+    });
 
     // The strip cannot show all ticks of a long run, so even a single job gets a tab with their summary.
     let is_long = state.with_live_untracked(|run| {
@@ -261,10 +265,9 @@ fn paid_so_far(payments: usize) -> String {
 fn scroll_to_current(selector: &str) {
     let Ok(Some(cell)) = document().query_selector(selector) else { return };
     if let Some(row) = cell.parent_element() {
-        row.scroll_by_with_x_and_y(
-            cell.get_bounding_client_rect().right() - row.get_bounding_client_rect().right(),
-            0.0,
-        );
+        let (room, cell) = (row.get_bounding_client_rect(), cell.get_bounding_client_rect());
+        let hidden_right = (cell.right() - room.right()).max(0.0);
+        row.scroll_by_with_x_and_y(hidden_right.min(cell.left() - room.left()), 0.0);
     }
 }
 

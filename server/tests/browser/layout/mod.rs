@@ -187,15 +187,18 @@ async fn timelines_of_results() {
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn the_tab_of_the_shown_item_is_in_view() {
     let walk = LayoutCheck::begin().await;
-    walk.learner
-        .client
-        .goto(&format!("{}/systems/claim-per-row-go-no-key/kill-after-effect", walk.lab.url))
-        .await
-        .unwrap();
-
     let is_in_view = "const row = document.querySelector('.lab-jobs'), tab = row?.querySelector('[aria-pressed=true]');
         return !!tab && row.scrollLeft > 0 && tab.getBoundingClientRect().right <= row.getBoundingClientRect().right + 1";
-    walk.learner.until("the item's tab", is_in_view).await;
+
+    let run = format!("{}/systems/claim-per-row-go-no-key/kill-after-effect", walk.lab.url);
+    walk.learner.client.goto(&run).await.unwrap();
+    walk.learner.until("the first item's tab", is_in_view).await;
+
+    // A night's link chooses its item only after the page has loaded.
+    let guide = format!("{}/lesson/guide?work=outbox&store=postgres&key=yes&language=java", walk.lab.url);
+    walk.learner.client.goto(&guide).await.unwrap();
+    walk.learner.navigate_by("a[href*='/kill-after-effect?tick=']").await;
+    walk.learner.until("the chosen item's tab", is_in_view).await;
     walk.end().await;
 }
 
