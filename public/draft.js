@@ -3,8 +3,16 @@
 (function () {
   var prefix = "draft" + location.pathname + "/";
 
+  function copies() {
+    return Object.keys(localStorage).filter(function (key) { return key.startsWith(prefix); });
+  }
+
   function form() {
     return document.forms.namedItem("h-form");
+  }
+
+  function showAnswer() {
+    delete document.documentElement.dataset.unsent;
   }
 
   addEventListener("input", function (event) {
@@ -43,12 +51,16 @@
     answer.dataset.copy = key;
   }
 
+  addEventListener("aegis:crashed", showAnswer);
   addEventListener("aegis:failed", function () {
+    showAnswer();
     var answer = form();
     if (!answer || answer.dataset.copy || !answer.elements.namedItem("revision")) return;
 
-    var keys = Object.keys(localStorage).filter(function (key) { return key.startsWith(prefix); });
-    var newest = keys.sort().pop();
+    var newest = copies().sort().pop();
     if (newest) restore(answer, newest);
   });
+
+  // The server's text may be older than a copy, so the answer is hidden until the wasm has sent that.
+  if (location.pathname.startsWith("/homework/") && copies().length) document.documentElement.dataset.unsent = "";
 })();

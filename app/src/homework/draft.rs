@@ -17,6 +17,8 @@ const SAVE_DELAY_MS: i32 = 500;
 const RETRY_MS: i32 = 2000;
 /// The attribute of the form in which `public/draft.js` names the key of its copy.
 const COPY_ATTRIBUTE: &str = "data-copy";
+/// The attribute of the document with which that file hides the answer while a copy may be newer.
+const UNSENT_ATTRIBUTE: &str = "data-unsent";
 
 #[derive(Clone, Copy)]
 pub(super) struct Draft {
@@ -164,9 +166,11 @@ impl Draft {
             let has_work = self.state.with_value(|state| state.is_unsaved || !state.left_over.is_empty());
             self.problem.set(result.clone().err().filter(|_| has_work).map(with_remedy));
             if result.is_err() {
+                show_answer();
                 sleep(RETRY_MS).await;
             }
         }
+        show_answer();
         self.state.write_value().is_running = false;
     }
 
@@ -269,6 +273,10 @@ impl Draft {
             _ = storage.set_item(&key, &self.request_body());
         }
     }
+}
+
+fn show_answer() {
+    _ = document().document_element().map(|root| root.remove_attribute(UNSENT_ATTRIBUTE));
 }
 
 /// The usual advice is to try again, which the page does by itself.

@@ -215,6 +215,27 @@ async fn a_text_is_saved_when_its_page_is_left() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_reload_never_shows_a_text_that_is_older_than_the_last_edit() {
+    let lab = Served::start();
+    let tabs = Tabs::open(&lab, "release").await;
+    let is_shown = "document.getElementById('h-text').checkVisibility({ visibilityProperty: true })";
+    tabs.one.script("localStorage.outage = 'request'; sessionStorage.wasm = 'slow'").await;
+    tabs.type_line("h-text", "the last edit").await;
+
+    tabs.one.refresh().await;
+    assert_eq!(tabs.one.script(&format!("return {is_shown}")).await, false);
+
+    tabs.one.script("delete localStorage.outage; openGate()").await;
+    let text = tabs
+        .one
+        .value("the editor", &format!("return {is_shown} ? document.getElementById('h-text').value : null"))
+        .await;
+    assert!(text.as_str().unwrap().contains("the last edit"), "{text}");
+    tabs.one.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn a_text_that_is_too_long_to_be_saved_outlasts_a_reload() {
     let lab = Served::start();
     for (exercise, editor) in [("release", "h-text"), ("your-lock", "h-renew")] {
