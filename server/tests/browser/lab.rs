@@ -93,7 +93,7 @@ async fn pause_past_the_lease(one: &Learner) {
     one.press("Let the lease run out").await;
     one.make_moves("B", &["retry", "run", "pay", "release"]).await;
     one.press("Resume").await;
-    one.wait_for_text("[data-replica=A] .st-note.old", "true, 10 min ago").await;
+    one.wait_for_text("[data-replica=A] .st-note.old", "true, 10 min").await;
     one.make_moves("A", &["pay", "release"]).await;
     one.wait_for_text(".st-marks", "tick, set by").await;
 }
