@@ -1,5 +1,8 @@
 """One recipe with its store, its bank and its replicas."""
 
+import os
+import signal
+import sys
 import threading
 import time
 from collections.abc import Iterable
@@ -8,7 +11,7 @@ from subprocess import TimeoutExpired
 
 from network import Account, Bank, Link
 from processes import PATIENCE_S, Process, running, until
-from programs import Job, Program, Recipe
+from programs import Job, Language, Program, Recipe
 from stores import Postgres, Redis
 
 # Settings of the application, on which the helper must not depend.
@@ -65,8 +68,20 @@ class Lab:
         until(f"the start of {replica}", lambda: self.next_tick(replica) or self.replicas[replica].poll() is not None)
         assert self.replicas[replica].poll() is None, f"{replica} did not start"
 
+    def terminate(self, replica: str) -> None:
+        """Any thread may get a signal, but Python handles it only on the main one. So this sends it to another."""
+        process = self.replicas[replica]
+        is_python_on_linux = self.program.language is Language.PYTHON and sys.platform == "linux"
+        if not is_python_on_linux or process.poll() is not None:
+            process.terminate()
+            return
+
+        # Linux prefers the thread whose id the sender names.
+        others = {int(name) for name in os.listdir(f"/proc/{process.pid}/task")} - {process.pid}
+        os.kill(min(others, default=process.pid), signal.SIGTERM)
+
     def stop(self, replica: str) -> None:
-        self.replicas[replica].terminate()
+        self.terminate(replica)
         self.replicas[replica].wait(PATIENCE_S)
 
     def stop_during_a_payment(self, replica: str, job: str) -> int:

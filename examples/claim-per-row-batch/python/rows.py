@@ -82,8 +82,10 @@ def run_workers(url: str, jobs: Sequence[Job], stopping: threading.Event) -> Non
         for worker in workers:
             worker.start()
         try:
+            # Signal handlers run on the main thread, and a signal that another thread gets does not wake it.
             for worker in workers:
-                worker.join()
+                while worker.is_alive():
+                    worker.join(0.2)
         finally:
             stopping.set()
 

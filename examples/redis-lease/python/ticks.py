@@ -163,8 +163,10 @@ def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
         for thread in threads:
             thread.start()
         try:
+            # Signal handlers run on the main thread, and a signal that another thread gets does not wake it.
             for thread in threads:
-                thread.join()
+                while thread.is_alive():
+                    thread.join(0.2)
         finally:
             stopping.set()
 

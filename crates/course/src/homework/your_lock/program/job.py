@@ -237,7 +237,9 @@ def main() -> None:
     # A signal's handler runs on the main thread, which therefore must not use `stopping` itself.
     ticks = threading.Thread(target=run_ticks)
     ticks.start()
-    ticks.join()
+    # A signal that another thread gets does not wake the main one, so that wakes by itself.
+    while ticks.is_alive():
+        ticks.join(0.2)
 
 
 if __name__ == "__main__":
