@@ -113,8 +113,8 @@ fn a_holder_does_not_renew_during_a_stall_or_its_replay() {
     lab.signal(Signal::SIGCONT);
     run.think_until(|kind| matches!(kind, Kind::Slept { ms: 7000.., skipped_ms: 0 }));
 
-    let address = run.moves()["address"].to_string();
-    assert!(address.contains("elapse"), "{address}");
+    // The stall is logged before it joins the moves.
+    until_some("the stall in the link", || run.moves()["address"].to_string().contains("elapse").then_some(()));
 }
 
 #[test]
