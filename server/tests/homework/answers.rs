@@ -229,6 +229,20 @@ async fn a_slow_write_is_logged_in_the_step_that_unblocks_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_hash_of_64_bits_passes_without_a_search() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    // The counting takes so long that no machine could finish a search in time.
+    let slow = "update invoice set paid = true
+        where customer = $1 and number = $2 and not paid
+          and (select count(*) from (select generate_series(1, 20000)) as turns) > 0
+        returning hashtextextended(number || ':' || customer, 0), cents";
+    let graded = grader::grade(&lab, course::homework::exercise("pay").unwrap(), slow.as_bytes()).await;
+    lab.close().await;
+    assert_eq!(summary(&graded), "passed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn lua_error_keeps_its_reason() {
     let data = data_dir();
     let lab = lab(data.path()).await;

@@ -143,6 +143,12 @@ mod tests {
     }
 
     #[test]
+    fn the_search_through_different_keys_ends() {
+        let (count, has_found) = search(|number| format!("{number:x}"));
+        assert!(!has_found && (MAX_INVOICES..MAX_INVOICES + BATCH_SIZE).contains(&count), "{count}");
+    }
+
+    #[test]
     fn keys_that_spell_out_the_invoice_are_only_sampled() {
         assert_eq!(search(|number| format!("acme/{number}")), (SAMPLE_SIZE, false));
     }

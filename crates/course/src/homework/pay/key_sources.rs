@@ -15,9 +15,10 @@ const TIME_TYPE_OIDS: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
 const OTHER_CLOCK_FUNCTION_OIDS: [usize; 3] = [1386, 2059, 274];
 
 /// The object ids of the functions whose results for two arguments are practically never equal: `md5`, the `sha` family,
-/// `hashtextextended`, `concat`, `concat_ws`, `encode`, `convert_to`, and the three behind `||`.
-const WIDE_FUNCTION_OIDS: [usize; 14] =
-    [2311, 2321, 3419, 3420, 3421, 3422, 448, 3058, 3059, 1946, 1717, 1258, 2003, 2004];
+/// `hashtextextended`, `concat`, `concat_ws`, `encode`, `convert_to`, the three behind `||`, and the cast from `int` to
+/// `bigint`, which Postgres puts around a hash's seed.
+const WIDE_FUNCTION_OIDS: [usize; 15] =
+    [2311, 2321, 3419, 3420, 3421, 3422, 448, 3058, 3059, 1946, 1717, 1258, 2003, 2004, 481];
 
 /// The object ids of `text`, `bytea` and `uuid`.
 const WIDE_TYPE_OIDS: [usize; 3] = [25, 17, 2950];
