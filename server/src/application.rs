@@ -185,7 +185,6 @@ impl AppResultsTable {
             true => None,
             false => Some(self.archive.save(Some(learner), &measured.events).await),
         };
-        let history = measured.history();
 
         let mut state = self.state.lock();
         state.forget(trial);
@@ -197,7 +196,7 @@ impl AppResultsTable {
             }
             None => {}
         }
-        state.add(trial, measured.verdict, history.as_ref());
+        state.add(trial, measured.verdict, measured.history.as_deref());
         state.running.remove(&trial);
     }
 

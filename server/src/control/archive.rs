@@ -108,12 +108,17 @@ impl RunArchive {
         events: &[Arc<Event>],
         imported: bool,
     ) -> Result<RunId, RunArchiveError> {
-        let unstorable = |what: &str| RunArchiveError::Unstorable(what.to_owned());
-        let run = to_row(owner, events, imported).ok_or_else(|| {
-            unstorable("a run's log must start with the event `began` and finish with the event `ended`")
-        })?;
-        let log = journal::to_json_lines(events).map_err(|error| unstorable(&error.to_string()))?;
-        let log = String::from_utf8(log).map_err(|error| unstorable(&error.to_string()))?;
+        // A long log takes seconds, and the other runs of an application must keep time meanwhile.
+        let (learner, events) = (owner.map(str::to_owned), events.to_vec());
+        let encode = move || {
+            let run = to_row(learner.as_deref(), &events, imported)
+                .ok_or("a run's log must start with the event `began` and finish with the event `ended`")?;
+            let log = journal::to_json_lines(&events).map_err(|error| error.to_string())?;
+            Ok((run, String::from_utf8(log).map_err(|error| error.to_string())?))
+        };
+        let encoded = tokio::task::spawn_blocking(encode).await.unwrap_or_else(|error| Err(error.to_string()));
+        let (run, log) = encoded.map_err(RunArchiveError::Unstorable)?;
+
         let control = Control::of(&self.lab).await?;
         if let Some(owner) = owner {
             control.touch_learner(owner).await?;

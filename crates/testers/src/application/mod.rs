@@ -135,11 +135,13 @@ pub struct FaultResult {
     pub flaw: Option<String>,
     /// Empty if no run has begun.
     pub events: Vec<Arc<Event>>,
+    /// What the events say. Reading them again would take seconds after a large batch, and hold up the other runs.
+    pub history: Option<Arc<History>>,
 }
 
 impl FaultResult {
     fn without_run(verdict: AppVerdict) -> FaultResult {
-        FaultResult { verdict, flaw: None, events: Vec::new() }
+        FaultResult { verdict, flaw: None, events: Vec::new(), history: None }
     }
 
     /// Whether the run did not come to its end, for a reason that need not come again.
@@ -150,10 +152,6 @@ impl FaultResult {
         }
         // The healthy run has shown that the application can start, so a failed start of another run is no lasting flaw.
         self.flaw.is_none() || (trial != Trial::Healthy && !log_has(Kind::Application { note: Note::Watching }))
-    }
-
-    pub fn history(&self) -> Option<History> {
-        History::of(self.events.iter().map(|event| &**event))
     }
 }
 
@@ -278,7 +276,7 @@ impl PreparedApplication {
     async fn measure_healthy(&self, cancel: &CancellationToken) -> &FaultResult {
         let healthy = self.healthy_result.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
 
-        self.tick_items.get_or_init(|| healthy.history().map(|history| TickItems::of(&history)).unwrap_or_default());
+        self.tick_items.get_or_init(|| healthy.history.as_deref().map(TickItems::of).unwrap_or_default());
         if let Some(concurrency) = self.measured_concurrency.lock().take() {
             self.queue.open(concurrency);
         }
@@ -327,7 +325,8 @@ impl PreparedApplication {
         // A long log takes a while to judge, and the other runs must keep time meanwhile.
         let judged = tokio::task::spawn_blocking(move || {
             let history = History::of(events.iter().map(|event| &**event))?;
-            Some(FaultResult { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events })
+            let (verdict, flaw) = (AppVerdict::of(&history), check::flaw(&history));
+            Some(FaultResult { verdict, flaw, events, history: Some(Arc::new(history)) })
         });
         let judged = judged.await.ok().flatten();
         judged.unwrap_or_else(|| FaultResult::without_run(AppVerdict::inconclusive("The run was broken off.")))

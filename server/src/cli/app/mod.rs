@@ -132,7 +132,7 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
         None => return EXIT_INCONCLUSIVE,
     };
     let verdict = &measured.verdict;
-    for text in measured.history().iter().flat_map(check::passed) {
+    for text in measured.history.as_deref().into_iter().flat_map(check::passed) {
         output::line(format_args!("ok     {text}"));
     }
     let remedy = advice::remedy(verdict, &lab_url(lab.data_dir().root()));
@@ -140,7 +140,7 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
     for text in verdict.remarks.iter().chain(&early) {
         output::line(format_args!("note   {text}"));
     }
-    let mut warnings: Vec<String> = measured.history().iter().flat_map(check::warnings).collect();
+    let mut warnings: Vec<String> = measured.history.as_deref().map(check::warnings).unwrap_or_default();
     warnings.extend(verdict.owner_is_process_id.clone());
     for text in &warnings {
         output::line(format_args!("WARNING  {text}"));

@@ -194,10 +194,10 @@ async fn measure<'a>(
             if let Err(error) = &saved {
                 print_status(error.clone());
             }
-            if let Some(history) = measured.history() {
-                report.outside_lock.add_run(&history);
+            if let Some(history) = &measured.history {
+                report.outside_lock.add_run(history);
                 if trial == Trial::Healthy {
-                    report.warnings = check::warnings(&history);
+                    report.warnings = check::warnings(history);
                 }
             }
             let is_requested = applicable.contains(&trial);
