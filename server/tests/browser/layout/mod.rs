@@ -93,6 +93,24 @@ async fn each_bar_of_the_lab_is_one_row_on_a_small_laptop() {
     walk.end().await;
 }
 
+/// How wide the title and the tabs are depends on the machine's fonts, so the test makes the title too long for any.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_long_title_leaves_the_tabs_in_its_row() {
+    let walk = LayoutCheck::begin().await;
+    walk.learner.to_step(&walk.lab, 8).await;
+    let is_one_row = "const title = document.querySelector('.step-now > b');
+        title.textContent = title.textContent.repeat(4);
+        const [left, right] = [title, document.querySelector('.scene-tabs')].map(part => part.getBoundingClientRect());
+        return left.width > 100 && left.right <= right.left && right.top < left.bottom";
+
+    for (width, height) in [(1366, 657), (1440, 900)] {
+        walk.learner.resize(width, height).await;
+        assert_eq!(walk.learner.script(is_one_row).await, true, "at {width}×{height}");
+    }
+    walk.end().await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn incidents_of_the_lab() {
