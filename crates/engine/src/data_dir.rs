@@ -134,7 +134,12 @@ impl DataDir {
         let labs = self.labs();
         let entries = fs::read_dir(&labs).map_err(|error| LabError::DataDir { path: labs.clone(), error })?;
         for folder in entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_dir()) {
-            if !has_generated_name(&folder, "", 8) || !(folder.join(LOCK_FILE).is_file() || has_only_arenas(&folder)) {
+            let has_lab_name = has_generated_name(&folder, "", 8);
+            // A removal that was interrupted at its very end leaves an empty folder.
+            if has_lab_name && fs::remove_dir(&folder).is_ok() {
+                continue;
+            }
+            if !has_lab_name || !(folder.join(LOCK_FILE).is_file() || has_only_arenas(&folder)) {
                 tracing::warn!(folder = %folder.display(), "this is not the folder of a lab, so it is left alone");
                 continue;
             }
@@ -153,10 +158,28 @@ impl DataDir {
                 }
             }
             sockets::remove_left_over(&folder);
-            fs::remove_dir_all(&folder).map_err(|error| LabError::DataDir { path: folder.clone(), error })?;
+            remove_lab_folder(&folder).map_err(|error| LabError::DataDir { path: folder.clone(), error })?;
         }
         Ok(())
     }
+}
+
+/// Removes the lock file last. If the removal fails, that file still tells the next start that a lab left this folder.
+fn remove_lab_folder(folder: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.ends_with(LOCK_FILE) {
+            continue;
+        }
+
+        let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
+        // An arena that is still closing removes its own folder.
+        if path.exists() {
+            removed?;
+        }
+    }
+
+    fs::remove_dir_all(folder)
 }
 
 /// A store that was still starting or ending while its lab closed can bring the lab's folder back, without the lock.
@@ -195,7 +218,7 @@ impl LabFolder {
 
     /// Remove the folder. Call this after every process of the lab has ended.
     pub fn remove(&self) {
-        if let Err(error) = fs::remove_dir_all(&self.path) {
+        if let Err(error) = remove_lab_folder(&self.path) {
             tracing::warn!(folder = %self.path.display(), %error, "the lab's folder could not be removed");
         }
     }

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use engine::data_dir::DataDir;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use serde_json::json;
 use server::control::Control;
 use tempfile::TempDir;
@@ -153,6 +155,30 @@ async fn users_own_folders_survive_and_a_template_is_repaired() {
         assert_eq!(own.map(|file| data.path().join(file).exists()), [true; 3]);
         let passwords = fs::read_dir(&templates).unwrap().map(|entry| entry.unwrap().path().join("password"));
         assert_eq!(passwords.filter(|file| fs::remove_file(file).is_ok()).count(), 1);
+    }
+}
+
+#[tokio::test]
+async fn a_lab_folder_whose_removal_failed_is_removed_at_the_next_start() {
+    let data = data_dir();
+    let dir = DataDir::open(Some(data.path()), None).unwrap();
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).unwrap();
+
+    // The name decides where a folder is listed, and so what is removed before it.
+    for number in 1..=20 {
+        let folder = dir.new_lab(None).await.unwrap();
+        let path = folder.path().to_owned();
+        write(&path.join(format!("template-{number}/{}file", "deep/".repeat(100))), "");
+
+        // A removal needs an open file for each level, so it fails, even for root.
+        setrlimit(Resource::RLIMIT_NOFILE, 50, hard).unwrap();
+        folder.remove();
+        setrlimit(Resource::RLIMIT_NOFILE, soft, hard).unwrap();
+        assert!(path.exists());
+        drop(folder);
+
+        dir.new_lab(None).await.unwrap().remove();
+        assert!(!path.exists(), "with template-{number}");
     }
 }
 

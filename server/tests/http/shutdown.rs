@@ -49,9 +49,10 @@ fn a_grading_that_is_under_way_leaves_no_folder_after_the_next_start() {
     lab.signal(Signal::SIGTERM);
     assert!(lab.process.wait().unwrap().success());
 
-    // A store that was still being copied or closed can leave a folder like this one, which has no lock.
+    // A store that was still being copied or closed can leave folders like these, which have no lock.
     std::fs::create_dir_all(labs.join("0123abcd/7")).unwrap();
     std::fs::create_dir_all(labs.join("0123abcd/6.used")).unwrap();
+    std::fs::create_dir_all(labs.join("4567abcd")).unwrap();
     lab.start_again();
     assert_eq!(folders(), 1);
 }
