@@ -82,7 +82,8 @@ fn a_scenario_is_inconclusive_and_not_never_paid() {
     let folder = data_dir();
     let scenario = "name = 'disk'\ntitle = 'Disk'\n[setup]\nstrategy = 'pg-lease'\n[expect]\neffects_per_slot = 1\n\
         [[step]]\nfire = { schedule = 'settle-invoices', to = 'A' }\n\
-        [[step]]\nadvance = { replica = 'A', until = 'effect' }\n[[step]]\nwait = { ms = 5000 }\n\
+        [[step]]\nadvance = { replica = 'A', until = 'effect' }\n\
+        [[step]]\nwait = { event = { kind = 'trouble' }, limit_ms = 60000 }\n\
         [[step]]\nadvance = { replica = 'A', until = 'done' }\n";
     fs::write(folder.path().join("disk.toml"), scenario).unwrap();
     let text = disk.assert_inconclusive(folder.path(), &["run", "disk.toml"], " replica");
