@@ -27,6 +27,11 @@ fn example_behind_a_shell_script_loses_the_tick_of_a_crash_too() {
 #[test]
 fn example_runs_at_most_once() {
     let folder = TestFolder::example();
+    // The example sleeps whole seconds, so its timers can be a second apart. The later one may then claim the tick
+    // after Redis has lost the first claim, and pay twice. Here all timers fire at the tick.
+    folder.edit("app.sh", "now=$(date +%s)", "now_ms=$(date +%s%3N); now=$((now_ms / 1000))");
+    folder.edit("app.sh", r#"sleep "$wait_s""#, r#"sleep "$((wait_s * 1000 - now_ms % 1000))e-3""#);
+
     let report = folder.test(0, "--junit report.xml");
     assert_verdicts(
         &report,
