@@ -84,7 +84,7 @@ fn each_switch_changes_the_nights_as_the_lesson_says() {
     assert_eq!(proved_nights(), 0);
     assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 200);
     assert_eq!(proved_nights(), 6);
-    assert_eq!(measured(&other).goal.title, Goal::Free.title());
+    assert_eq!(measured(&other).goal.label, "You have fixed the job");
 }
 
 #[test]
