@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -45,11 +45,18 @@ impl SmallDisk {
 
     fn fill(&self) {
         let mut file = File::options().create(true).append(true).open(self.filler()).unwrap();
-        assert_eq!(io::copy(&mut io::repeat(0), &mut file).unwrap_err().kind(), io::ErrorKind::StorageFull);
+        // Without optimisation, `io::repeat` needs seconds for this many bytes.
+        let block = vec![0; 1 << 20];
+        let error = loop {
+            if let Err(error) = file.write_all(&block) {
+                break error;
+            }
+        };
+        assert_eq!(error.kind(), io::ErrorKind::StorageFull);
     }
 
-    /// Runs `aegis` in `folder`, and fills the disk as soon as the command of a process has the word `sign`. Checks that
-    /// the command then says so, and exits with 3.
+    /// Runs `aegis` in `folder`, and fills the disk as soon as the command of a process has the word `sign`. Then
+    /// creates the file `filled` in `folder`. Checks that the command names the full disk, and exits with 3.
     fn assert_inconclusive(&self, folder: &Path, arguments: &[&str], sign: &str) -> String {
         let mut command = Command::new(aegis());
         command.args(arguments).current_dir(folder).env("AEGIS_DATA_DIR", self.path());
@@ -61,6 +68,7 @@ impl SmallDisk {
         // The lab frees space whenever it removes a run.
         until_some("the end of the command", || {
             self.fill();
+            fs::write(folder.join("filled"), "").unwrap();
             child.try_wait().unwrap()
         });
         let output = child.wait_with_output().unwrap();
@@ -107,15 +115,17 @@ fn an_application_is_not_judged() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_lock_and_the_matrix_are_not_judged() {
-    let folder = data_dir();
     let adapter = Command::new(aegis()).args(["lock", "example"]).output().unwrap().stdout;
-    fs::write(folder.path().join("my_lock.py"), adapter).unwrap();
+    // The check takes only seconds, and must not end before the disk is full.
+    let held_adapter = "until [ -e filled ]; do sleep 0.1; done; exec python3 my_lock.py";
     for (arguments, sign) in [
         (&["lock", "test", "--", "python3", "my_lock.py"][..], " replica"),
-        (&["lock", "check", "--", "python3", "my_lock.py"], "adapter-check"),
+        (&["lock", "check", "--", "sh", "-c", held_adapter], "adapter-check"),
         (&["matrix", "--strategies", "pg-lease"], " replica"),
     ] {
         let Some(disk) = SmallDisk::mount() else { return };
+        let folder = data_dir();
+        fs::write(folder.path().join("my_lock.py"), &adapter).unwrap();
         disk.assert_inconclusive(folder.path(), arguments, sign);
     }
 }
